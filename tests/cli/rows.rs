@@ -62,7 +62,7 @@ fn the_drill_that_loses_all_data_comes_first_and_is_explained_in_every_format() 
         .iter()
         .find(|case| case.name.contains("quick-restart"))
         .unwrap();
-    let text = case.system_out.as_ref().unwrap();
+    let text = &case.status.failure_as_ref().text;
     for part in ["erases all data", "why: ", command] {
         assert!(text.contains(part), "{text}");
     }

@@ -144,7 +144,8 @@ fn the_rule_that_fixes_issue_821_is_named() {
     let with: Vec<_> = versions.iter().filter(|tried| tried["runs"] != 0).collect();
     assert_eq!(with.len(), 1);
     assert_eq!(with[0]["behaviour"], "8.0.0-rc1");
-    let turn = &report["turns"][1];
+    // The release that fixes it comes before the one that has a worse harm instead.
+    let turn = &report["turns"][0];
     assert_eq!(
         (&turn["with"], &turn["without"]),
         (&"8.0.0-rc1".into(), &"8.0.1".into())

@@ -475,7 +475,7 @@ fn the_answer_comes_first_and_fits_a_screen() {
         24,
         &[
             "Upgrade to the latest 8.0 patch",
-            "Bounces in 6 of 6 seeds before",
+            "Bounces in 7 of 7 seeds before",
         ],
     );
     assert!(height(&text) <= 40, "{text}");

@@ -5,6 +5,12 @@ use serde_json::Value;
 use super::{lab, table};
 use crate::program::Lab;
 
+fn lab_with_monitor() -> Lab {
+    let lab = lab();
+    lab.write("monitor", "sentinel monitor prod 10.0.0.1 6379 2\n");
+    lab
+}
+
 /// Asserts that law for each row that has run, and returns their worst harms.
 fn worst_harms(lab: &Lab, arguments: &str) -> Vec<Value> {
     let (_, report) = table(lab, &format!("{arguments} --no-advice"));
@@ -30,10 +36,8 @@ fn worst_harms(lab: &Lab, arguments: &str) -> Vec<Value> {
 #[test]
 fn a_row_has_the_harm_of_its_saved_run() {
     let drills = "--drill crash,silent-host,quick-restart --seeds 2";
-    let lab = lab();
-    lab.write("monitor", "sentinel monitor prod 10.0.0.1 6379 2\n");
     let arguments = format!("monitor --client lettuce --clients 1 {drills}");
-    let worst = worst_harms(&lab, &arguments);
+    let worst = worst_harms(&lab_with_monitor(), &arguments);
 
     assert!(worst.iter().all(Value::is_string), "{worst:?}");
     assert_eq!(worst[2], "lost-data");
@@ -42,8 +46,11 @@ fn a_row_has_the_harm_of_its_saved_run() {
 #[test]
 #[ignore = "large: runs every drill of a cluster and of a Sentinel deployment"]
 fn every_drill_has_the_harm_of_its_saved_run() {
-    for inputs in ["nodes --client go-redis", "sentinel --client redis-py"] {
-        let worst = worst_harms(&lab(), &format!("{inputs} --clients 2 --seeds 1"));
+    for inputs in ["nodes --client go-redis", "monitor --client redis-py"] {
+        let worst = worst_harms(
+            &lab_with_monitor(),
+            &format!("{inputs} --clients 2 --seeds 1"),
+        );
         assert!(worst.contains(&"no-recovery".into()) || worst.contains(&"long-outage".into()));
     }
 }

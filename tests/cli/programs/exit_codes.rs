@@ -124,12 +124,13 @@ fn a_kept_assertion_fails_when_its_figures_grow_even_under_another_model() {
     let row = &record(&lab, LOST_REPLY)["programs"][0]["failovers"][0];
     let keep = row["failures"][0]["keep"].as_str().unwrap();
     output(&lab, &keep["rebound ".len()..], 0);
-    output(&lab, &format!("check {APP}"), 0);
+    let check = format!("check rebound-test {APP}");
+    output(&lab, &check, 0);
 
-    let relabel = r#"sed -i 's/"model": "[0-9]*"/"model": "1"/' scenarios/regressions.json"#;
+    let relabel = r#"sed -i 's/"model": "[0-9]*"/"model": "1"/' rebound-test/regressions.json"#;
     assert_eq!(lab.shell(relabel).code, 0);
     lab.write("habits.txt", "role=worker strands=1 discards=1");
-    let text = output(&lab, &format!("check {APP}"), 1);
+    let text = output(&lab, &check, 1);
     assert_in_order(
         &text,
         &["Its assertion went from", "Further runs confirm that."],

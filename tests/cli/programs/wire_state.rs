@@ -163,7 +163,7 @@ fn a_redirect_has_its_reason() {
         (
             "asks-for-the-batch",
             "slot-migration",
-            0,
+            3,
             "after an ASK for another slot",
         ),
     ] {

@@ -55,13 +55,11 @@ fn a_recorded_session_replays_only_as_recorded() {
     let (lab, report) = bounced(&["--record", "r.json", "--seed", "7"]);
     std::fs::remove_file(lab.path("s.json")).expect("the scenario");
     let (code, mut again) = lab.json(&["run", "r.json"]);
-    // Only `run` explains outages, measures the harm and gives a fix.
-    again.as_object_mut().expect("a report").remove("harm");
+    // Only `run` explains outages and gives a fix.
     again.as_object_mut().expect("a report").remove("outages");
     again.as_object_mut().expect("a report").remove("fix");
     for field in ["traffic", "bounced_clients"] {
-        let value = again.as_object_mut().expect("a report").remove(field);
-        assert_eq!(value.as_ref(), Some(&report[field]), "{field}");
+        assert_eq!(again[field], report[field], "{field}");
     }
     assert_eq!((code, again), (1, report["run"].clone()));
     let replay = report["run"]["findings"][0]["replay"]
