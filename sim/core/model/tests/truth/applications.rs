@@ -1,6 +1,6 @@
 //! Oracles for the sentences about stuck commands, errors, lost messages and duplicate writes.
 
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::results::CheckId;
 use rebound_sim::trace::Event;
@@ -10,6 +10,30 @@ use crate::truth::claims::Claim;
 use crate::truth::sentences::Sentence;
 
 pub const SENTENCES: &[Sentence] = &[
+    (
+        &[CheckId::LongOutage],
+        r"The client's (?:reads|writes) went unserved for {d}; {m} is allowed\.",
+        |c| {
+            let client = c.seen.client(c.finding.client.as_ref()?)?;
+            let stated: Duration = c.text("d").parse().ok()?;
+            let allowed: Duration = c.text("m").parse().ok()?;
+
+            // A command was waiting at the time of the finding, and the run lasted that long.
+            let at = Time(c.finding.at_ns);
+            let is_waiting = c.seen.events().rev().any(|(since, event)| {
+                let Event::Client(id, ClientEvent::Issued { command, .. }) = event else {
+                    return false;
+                };
+                let ends_later = || {
+                    let (_, ended) = c.seen.command(client, *command);
+                    ended.is_none_or(|(until, _)| at <= until)
+                };
+                *id == client && *since <= at && ends_later()
+            });
+            let fits_run = at.0 - allowed.0 + stated.0 / 100 * 99 <= c.seen.end.0;
+            Some(is_waiting && stated >= allowed && fits_run)
+        },
+    ),
     (
         &[CheckId::StuckClient],
         r"The command took {d}(?:, and {w} of that after the fault phase ended, at {t})?; {m} is allowed\.",
