@@ -114,7 +114,7 @@ def main() -> int:
     options = parser.parse_args()
 
     counts: Counter[str] = Counter()
-    decided = set()
+    decided: set[str] = set()
     for kept in KEPT:
         if not re.search(options.only, kept.name):
             continue

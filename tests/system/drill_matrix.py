@@ -104,7 +104,7 @@ def list_drills(rebound: Path) -> list[str]:
     """Returns the drills that the help names, so that a new one cannot be forgotten."""
     text = " ".join(subprocess.check_output([rebound, "init", "--help"], text=True).split())
     [values] = re.findall(r"--drill <DRILL>.*?\[possible values: (.*?)\]", text)
-    return values.split(", ")
+    return str(values).split(", ")
 
 
 def add_final_steps(drill: dict[str, Any], case: Case) -> None:

@@ -28,12 +28,6 @@ fn the_first_expectation_that_names_the_release_replaces_the_others() {
         });
         workspace.write(&format!("{name}.json"), &scenario.to_string());
     }
-    let entry = json!({
-        "scenario": "a.json", "behaviour": "9.1", "seed": "0", "verdict": "clean",
-        "findings": [], "trace_hash": "", "note": "",
-    });
-    let regressions = json!({"schema": "rebound.regressions/1", "regressions": [entry]});
-    workspace.write("regressions.json", &regressions.to_string());
     let report = workspace.json(
         "check --scenarios . --seeds-per-scenario 1",
         &server("9.1.0"),
@@ -47,7 +41,6 @@ fn the_first_expectation_that_names_the_release_replaces_the_others() {
     let expected = [
         ("c.json", "it lacks a command"),
         ("d.json", "no expectation names this server or 9.1"),
-        ("regressions.json", "seeds of the model"),
     ];
     let skipped = report["skipped"].as_array().unwrap();
     assert_eq!(skipped.len(), expected.len(), "{skipped:?}");

@@ -198,7 +198,9 @@ fn a_crash_at_another_site_is_another_finding() {
     let since = format!("{sweep} --since first.json --exit-zero-on-findings=known");
     for (command, is_same) in [("DEBUG ASSERT", true), ("DEBUG SEGFAULT", false)] {
         crash_with(command);
-        assert_eq!(workspace.run(&since, &server).status.success(), is_same);
+        // The runs end before they can be judged, so even the known crash leaves a doubt.
+        let code = workspace.run(&since, &server).status.code();
+        assert_eq!(code, Some(if is_same { 3 } else { 1 }));
         let text = workspace.text(check, &server);
         assert_eq!(text.contains("debugCommand"), !is_same, "{text}");
     }

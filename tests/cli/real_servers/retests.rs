@@ -38,12 +38,13 @@ fn a_seed_of_the_model_tells_a_build_with_the_fix_from_one_without() {
     );
     assert_eq!(broken["totals"]["failed"], 1);
 
-    // With an expectation to check, `--server` alone leaves the model's seeds out.
+    // With an expectation to check, `--server` alone checks the model's seeds on the model.
     let expecting = format!("{BLOCKED}expect: [{{verdict: clean}}]\n");
     workspace.write("scenarios/expecting.yaml", &expecting);
     let recorded = workspace.json(check, &server("9.1.0"));
-    assert_eq!(recorded["items"][0]["kind"], "expectation");
-    assert!(recorded["skipped"].to_string().contains("--retest"));
+    assert_eq!(recorded["items"][0]["kind"], "regression");
+    assert_eq!(recorded["items"][0]["outcome"], "passed");
+    assert_eq!(recorded["items"][1]["kind"], "expectation");
     let retested = workspace.json(&format!("{check} --retest"), &server("9.1.0"));
     assert_eq!(retested, fixed);
 }
