@@ -83,7 +83,7 @@ fn write_swap(lab: &Lab, version: &str) -> String {
 name: swap
 version: "{version}"
 nodes: [{{name: a}}, {{name: b, replica_of: a}}]
-clients: [{{name: web, library: valkey-go}}]
+clients: [{{name: web, library: valkey-go-redirect}}]
 timeline:
   - {{at: 1s, do: {{command: {{node: b, run: [REPLICAOF NO ONE]}}}}}}
   - {{at: 1s, do: {{command: {{node: a, run: [REPLICAOF b 6379]}}}}}}

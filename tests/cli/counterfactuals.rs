@@ -151,7 +151,7 @@ fn a_run_does_not_depend_on_a_step_for_which_another_stands_in() {
 name: s
 version: '9.1'
 nodes: [{name: a}]
-clients: [{name: app, library: valkey-py, workload: {mix: {set: 1}, commands: 3}, arrive: 1s}]
+clients: [{name: app, library: valkey-py-redirect, workload: {mix: {set: 1}, commands: 3}, arrive: 1s}]
 timeline:
   - {at: 100ms, do: {command: {node: a, run: [CONFIG SET min-replicas-to-write 1]}}}
   - {at: 200ms, do: {command: {node: a, run: [CONFIG SET min-replicas-to-write 2]}}}",

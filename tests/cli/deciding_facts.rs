@@ -138,7 +138,7 @@ fn a_hand_over_that_maxclients_keeps_out_names_the_refusal() {
         "version": "9.1",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old", "config": {"maxclients": 3}}],
         "clients": [{"name": "readers", "count": 5, "start": "new",
-                     "library": {"preset": "valkey-go", "readonly": true}, "workload": {"mix": {"get": 1}}}],
+                     "library": {"preset": "valkey-go-redirect", "readonly": true}, "workload": {"mix": {"get": 1}}}],
         "timeline": [{"at": "1s", "may_fail": true, "do": {"command": {"node": "old", "run": ["FAILOVER"]}}}],
     });
     lab.write("s.json", &scenario.to_string());

@@ -119,7 +119,7 @@ fn cause_finds_two_losses_that_decide_only_together() {
         "version": "8.0.0-rc1",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         "network": {"latency": "2ms", "loss": "1%"},
-        "clients": [{"name": "app", "library": "valkey-go", "arrive": "2500ms",
+        "clients": [{"name": "app", "library": "valkey-go-redirect", "arrive": "2500ms",
                      "workload": {"commands": 1, "mix": {"get": 1}}}],
         "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TIMEOUT 5000"]}}}],
         "choices": {DECISIVE: 2, "old>new forward-losses 1.1": 2, "app/0>old forward-losses 1.2": 1},

@@ -360,7 +360,7 @@ name: failover
 version: 8.0.0-rc1
 nodes: [{name: old}, {name: new, replica_of: old}]
 network: {latency: 1ms, loss: 2%}
-clients: [{name: web, count: 50, library: valkey-go}]
+clients: [{name: web, count: 50, library: valkey-go-redirect}]
 timeline: [{at: 2s, do: {command: {node: old, run: [FAILOVER TIMEOUT 10000]}}}]
 ";
     lab.write("s.yaml", scenario);

@@ -221,7 +221,7 @@ const SWAP: &str = r#"
 name: swap
 version: "9.1"
 nodes: [{name: a}, {name: b, replica_of: a}]
-clients: [{name: web, count: 2, library: valkey-go, workload: {mix: {get: 1}}}]
+clients: [{name: web, count: 2, library: valkey-go-redirect, workload: {mix: {get: 1}}}]
 timeline:
   - {at: 1s, do: {command: {node: a, run: [REPLICAOF b 6379]}}}
   - {at: 1020ms, do: {command: {node: b, run: [REPLICAOF NO ONE]}}}

@@ -74,7 +74,7 @@ fn a_restart_that_only_delays_the_decisive_step_is_no_cause() {
 name: s
 version: '9.1'
 nodes: [{name: a}, {name: b, replica_of: a}]
-clients: [{name: app, count: 1, library: valkey-java}]
+clients: [{name: app, count: 1, library: valkey-java-redirect}]
 timeline:
   - {at: 1s, do: {terminate: {node: b}}}
   - {then: true, wait_for: {node: b, is: stopped}, do: {restart: {node: b}}}

@@ -76,7 +76,7 @@ fn a_long_outage_flags_a_run_unless_its_scenario_allows_one() {
 #[test]
 fn the_error_that_ends_a_loop_belongs_to_the_servers_however_early_the_library_gives_up() {
     let lab = lab();
-    for library in ["valkey-java", "cap-1"] {
+    for library in ["valkey-java-redirect", "cap-1"] {
         let run = format!("run write-loop.yaml --no-advice --set readers:library={library}");
         let report = json(&lab, &format!("{run} --fail-on servers,client"), 1);
 

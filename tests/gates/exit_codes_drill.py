@@ -160,7 +160,7 @@ def plant_bounce(rng: random.Random) -> Subject:
     return Subject(
         plain,
         plain,
-        ["--client=valkey-go", "--clients=10", "--seeds=6", f"--set=loss={rng.randint(10, 20)}%"],
+        ["--client=valkey-go-redirect", "--clients=10", "--seeds=6", f"--set=loss={rng.randint(10, 20)}%"],
         [ANY_OUTAGE, ANY_LOSS],
         ["lost-write", "no-recovery", "max-outage"],
         lambda _, replay: any(command.hops > 10 for command in replay.commands.values()),

@@ -32,20 +32,20 @@ const FAULT: u64 = 2_000;
 const VERSIONS: [&str; 7] = ["8.0.0-rc1", "8.0.0-rc1", "8.0", "8.1", "9.0", "9.1", "9.1"];
 
 const REDIRECTED_LIBRARIES: [&str; 5] = [
-    "valkey-go",
-    "valkey-go",
-    "valkey-java",
+    "valkey-go-redirect",
+    "valkey-go-redirect",
+    "valkey-java-redirect",
     "warm",
     "bounce-guard",
 ];
 
 const STANDALONE_LIBRARIES: [&str; 11] = [
-    "valkey-go",
-    "valkey-java",
+    "valkey-go-redirect",
+    "valkey-java-redirect",
     "valkey-swift",
     "redisson-redirect",
     "warm",
-    "valkey-py",
+    "valkey-py-redirect",
     "jedis",
     "lettuce",
     "ioredis",
@@ -61,7 +61,7 @@ const SENTINEL_LIBRARIES: [&str; 9] = [
     "redis-py-sentinel",
     "valkey-go-sentinel",
     "sentinel-aware",
-    "valkey-go",
+    "valkey-go-redirect",
     "valkey-swift",
 ];
 

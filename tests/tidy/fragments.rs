@@ -35,7 +35,7 @@ fn hosts() -> [Value; 3] {
         "clients": [{
             "name": "app",
             "arrive": "0",
-            "library": {"preset": "valkey-go", "keepalive": null},
+            "library": {"preset": "valkey-go-redirect", "keepalive": null},
             "workload": {"pace": {"closed": {"workers": 1, "think": "10ms"}}},
         }],
         "timeline": [{"then": true, "after": "1s", "do": {"crash": {"node": "c"}}}],

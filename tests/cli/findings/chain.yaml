@@ -6,5 +6,5 @@ nodes:
   - {name: b, replica_of: a}
   - {name: c, replica_of: b}
 clients:
-  - {name: app, count: 2, library: valkey-go, start: c, workload: {mix: {set: 1}}}
+  - {name: app, count: 2, library: valkey-go-redirect, start: c, workload: {mix: {set: 1}}}
 phases: {load_until: 1s}

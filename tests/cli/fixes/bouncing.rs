@@ -7,8 +7,8 @@ const VERSIONS: [&str; 5] = ["8.0.0-rc1", "8.0.1", "8.1", "9.0", "9.1"];
 
 const LIBRARIES: [&str; 6] = [
     "warm",
-    "valkey-go",
-    "valkey-java",
+    "valkey-go-redirect",
+    "valkey-java-redirect",
     "valkey-swift",
     "redisson-redirect",
     "cap-16",

@@ -11,7 +11,7 @@ const KNOWN: &str = "--since old.json --exit-zero-on-findings=known";
 const FENCED: &str = "appendonly yes\nmin-replicas-to-write 1\nmin-replicas-max-lag 3\n";
 /// A lost packet prolongs the hand-over, in which both servers of 8.0.0-rc1 redirect.
 const LOSSY_HAND_OVER: &str =
-    "plain.conf --client valkey-go --clients 10 --seeds 6 --set loss=10% --no-advice";
+    "plain.conf --client valkey-go-redirect --clients 10 --seeds 6 --set loss=10% --no-advice";
 
 fn lab() -> Lab {
     let lab = Lab::empty();

@@ -133,7 +133,7 @@ fn failover_finds_its_target_under_the_announced_name() {
     let failover = json!({"command": {"node": "a", "run": ["FAILOVER TO b 6379"]}});
     let mut scenario = with_sentinel(&json!([{"at": "1s", "do": failover}]));
     (scenario["sentinel"], scenario["dns"]) = (Value::Null, Value::Null);
-    scenario["clients"][0]["library"] = json!("valkey-go");
+    scenario["clients"][0]["library"] = json!("valkey-go-redirect");
     scenario["nodes"][1]["server_config"] = json!({"replica-announce-ip": "replica.example"});
     workspace.write("s.json", &scenario.to_string());
     assert_has(

@@ -11,7 +11,7 @@ const BLOCKED: &str = "\
 name: blocked
 version: 8.0.1
 nodes: [{name: old}, {name: new, replica_of: old}]
-clients: [{name: app, count: 2, library: valkey-go, workload: {mix: {blpop: 1}}}]
+clients: [{name: app, count: 2, library: valkey-go-redirect, workload: {mix: {blpop: 1}}}]
 timeline: [{at: 1s, do: {command: {node: old, run: [FAILOVER TIMEOUT 5000]}}}]
 phases: {faults_until: 2s, load_until: 3s}
 ";

@@ -31,8 +31,8 @@ fn again(clients: &str, load: u64) -> (u64, u64) {
 fn events_allocate_nothing() {
     for clients in [
         r#""library": "warm""#,
-        r#""library": "valkey-go", "workload": {"mix": {"get": 2, "set": 2, "incr": 1, "del": 1, "mget": 1, "eval": 1, "publish": 1}}"#,
-        r#""library": "valkey-go", "workload": {"pipeline": 5, "connections": 2}"#,
+        r#""library": "valkey-go-redirect", "workload": {"mix": {"get": 2, "set": 2, "incr": 1, "del": 1, "mget": 1, "eval": 1, "publish": 1}}"#,
+        r#""library": "valkey-go-redirect", "workload": {"pipeline": 5, "connections": 2}"#,
         r#""library": "jedis", "workload": {"mix": {"multi": 1, "get": 1}}"#,
         r#""library": "warm", "workload": {"pace": {"open": {"every": "5ms", "max_open": 10}}}"#,
     ] {

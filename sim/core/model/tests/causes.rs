@@ -71,7 +71,7 @@ fn retries_at_one_replica_are_neither_a_chain_nor_a_role_change() {
     ] {
         let fields = json!({
             "clients": [{
-                "name": "app", "start": "new", "arrive": "1s", "library": "valkey-go",
+                "name": "app", "start": "new", "arrive": "1s", "library": "valkey-go-redirect",
                 "workload": {"commands": 1, "mix": {"set": 1}},
             }],
             "timeline": [{"at": "500ms", "do": fault}],

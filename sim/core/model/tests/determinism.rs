@@ -18,7 +18,7 @@ fn scenario(loss_ppm: u32, extra_group: &str) -> Arc<Plan> {
   "nodes": [{{"name": "old"}}, {{"name": "new", "replica_of": "old"}}],
   "network": {{"loss": "{loss}"}},
   "clients": [
-    {{"name": "go", "count": 6, "start": "old", "library": "valkey-go"}},
+    {{"name": "go", "count": 6, "start": "old", "library": "valkey-go-redirect"}},
     {{"name": "warm", "count": 6, "start": ["old", "new"], "library": "warm",
       "workload": {{"mix": {{"get": 4, "set": 2, "incr": 1, "mget": 1, "multi": 1}}}}}}
     {extra_group}
@@ -134,7 +134,7 @@ fn streams_are_independent_of_rates_and_of_each_other() {
     let lossy = record(scenario(20_000, ""));
     let crowded = record(scenario(
         0,
-        r#", {"name": "more", "count": 3, "start": "new", "library": "valkey-go"}"#,
+        r#", {"name": "more", "count": 3, "start": "new", "library": "valkey-go-redirect"}"#,
     ));
     for (what, other) in [("loss", &lossy), ("more clients", &crowded)] {
         let mut compared = 0;

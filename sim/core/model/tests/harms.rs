@@ -19,7 +19,7 @@ sentinel: {down_after: 2s, failover_timeout: 10s}
 clients: [{name: app, count: 2, library: ioredis-sentinel}]
 ";
 
-const CLIENTS: &str = "clients: [{name: app, count: 2, library: valkey-java}]\n";
+const CLIENTS: &str = "clients: [{name: app, count: 2, library: valkey-java-redirect}]\n";
 
 fn run(parts: &[&str]) -> (RunReport, RunHarm) {
     let plan = parse(&parts.concat(), "test.yaml").unwrap_or_else(|error| panic!("{error}"));
@@ -70,7 +70,7 @@ fn a_lagging_replica_puts_writes_at_risk_only_while_it_may_be_promoted() {
 fn a_lasting_lack_of_a_primary_outranks_the_storm_that_it_causes() {
     let restart = "
 config: {appendonly: yes}
-clients: [{name: app, count: 1, library: valkey-java}]
+clients: [{name: app, count: 1, library: valkey-java-redirect}]
 timeline:
   - {at: 1s, do: {command: {node: a, run: [FAILOVER]}}}
   - {at: 3s, do: {crash: {node: b, restart_after: 500ms}}}
@@ -86,7 +86,7 @@ phases: {faults_until: 4s, load_until: 10s}";
 fn a_refusal_that_a_loop_causes_does_not_change_the_owner_of_the_loop() {
     let swap = "
 config: {maxclients: 100}
-clients: [{name: app, count: 5, library: valkey-go}]
+clients: [{name: app, count: 5, library: valkey-go-redirect}]
 timeline:
   - {at: 1s, do: {command: {node: a, run: [REPLICAOF b 6379]}}}
   - {at: 2s, do: {command: {node: b, run: [REPLICAOF NO ONE]}}}";

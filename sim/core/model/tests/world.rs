@@ -695,7 +695,7 @@ fn queueing_in_the_application_counts_as_latency() {
 #[test]
 fn a_redirect_to_nobody_leads_nowhere() {
     let (report, _) = run(
-        r#""clients": [{"name": "app", "count": 4, "library": "valkey-go"}],
+        r#""clients": [{"name": "app", "count": 4, "library": "valkey-go-redirect"}],
             "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["REPLICAOF nowhere 6379"]}}}]"#,
     );
     assert!(report.hops.max_chain > 1);

@@ -144,7 +144,7 @@ fn choices_outlive_unrelated_changes() {
         "name": "outlives",
         "version": "8.0.0-rc1",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
-        "clients": [{"name": "app", "library": {"preset": "valkey-go"}, "workload": {"commands": 3}}],
+        "clients": [{"name": "app", "library": {"preset": "valkey-go-redirect"}, "workload": {"commands": 3}}],
         "timeline": [{"at": "20ms", "do": {"command": {"node": "old", "run": ["FAILOVER"]}}}],
         "faults": {"may": [
             {"between": ["1ms", "2s"], "lasts": ["1ms", "1s"], "do": {"clog": {"from": "old", "to": "new"}}}
@@ -166,7 +166,7 @@ fn choices_outlive_unrelated_changes() {
     assert_eq!(found(&scenario), (true, vec![]));
     // Each retry now draws a value, and the client's handshake differs.
     scenario["clients"][0]["library"] = json!({
-        "preset": "valkey-go",
+        "preset": "valkey-go-redirect",
         "redirect_delay": {"low": "0", "high": "10us", "base": "10us", "factor": 2},
     });
     scenario["clients"]

@@ -25,7 +25,7 @@ pub(super) const VALKEY_GO_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     represents: "valkey-go's cluster client: follows without limit and retries only reads; a \
                  redirect or failure refreshes its slot map within a second",
     read: &[
-        "same places as in valkey-go: *",
+        "same places as in valkey-go-redirect: *",
         "cluster.go:612-662: redirect max_redirects retry_commands dial_attempts timeout_resends",
         "cluster.go:1522-1540: cluster.trouble on_readonly on_transient on_loading on_masterdown",
         "cluster.go:1522-1540: on_noreplicas cluster.on_tryagain cluster.on_clusterdown",

@@ -27,20 +27,21 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
 };
 
 pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-go-plain",
-    aliases: &[],
+    name: "valkey-go",
+    aliases: &["rueidis", "valkey-go-plain"],
     represents: "valkey-go with its defaults, which do not declare the capability",
     id: "P6",
-    read: &["as in valkey-go: *"],
+    read: &["as in valkey-go-redirect: *"],
     build: || without_capability(redirecting::valkey_go()),
     ..redirecting::VALKEY_GO
 };
 
 pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-py-plain",
+    name: "valkey-py",
+    aliases: &["valkey-py-plain"],
     represents: "valkey-py with its defaults: no capability, timeout or retry",
     id: "P6",
-    read: &["as in valkey-py: *"],
+    read: &["as in valkey-py-redirect: *"],
     build: || without_capability(redirecting::VALKEY_PY.policy()),
     ..redirecting::VALKEY_PY
 };

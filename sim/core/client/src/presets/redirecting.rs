@@ -12,8 +12,8 @@ use crate::policy::{
 use rebound_engine::Duration;
 
 pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-go",
-    aliases: &["rueidis"],
+    name: "valkey-go-redirect",
+    aliases: &["rueidis-redirect"],
     id: "P1",
     represents: "valkey-go since 1.0.67 with Standalone.EnableRedirect; rueidis alike. It \
                  retries only reads, without limit",
@@ -41,7 +41,7 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
 };
 
 pub(super) const VALKEY_JAVA: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-java",
+    name: "valkey-java-redirect",
     aliases: &[],
     id: "P2",
     represents: "valkey-java with RedirectConnectionProvider and 5 attempts within 10 s",
@@ -82,11 +82,12 @@ pub(super) const VALKEY_JAVA_60: ClientLibraryPreset = ClientLibraryPreset {
 };
 
 pub(super) const VALKEY_JAVA_PLAIN: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-java-plain",
+    name: "valkey-java",
+    aliases: &["valkey-java-plain"],
     id: "P8",
     represents: "valkey-java's plain pools, which declare the capability by default and do not follow",
     read: &[
-        "same places as in valkey-java: *",
+        "same places as in valkey-java-redirect: *",
         "Connection.java:443-449: redirect",
         "DefaultCommandExecutor.java (executeCommand): dial_attempts timeout_resends",
         "DefaultCommandExecutor.java (executeCommand): notices_close",
@@ -200,7 +201,7 @@ pub(super) const REDISSON_SINGLE: ClientLibraryPreset = ClientLibraryPreset {
 };
 
 pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-py",
+    name: "valkey-py-redirect",
     aliases: &[],
     id: "P8",
     represents: "valkey-py with client_capa_redirect, which 6.2.0 lacks: raises RedirectError; the \

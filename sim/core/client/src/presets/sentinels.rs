@@ -329,7 +329,7 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     represents: "valkey-go with Sentinel: dials the same address until a Sentinel announces \
                  another, and retries only reads",
     read: &[
-        "same places as in valkey-go: *",
+        "same places as in valkey-go-redirect: *",
         "no CLIENT CAPA with Sentinel: capa",
         "sentinel.go:605-649: sentinel.ask sentinel.on_switch",
         "sentinel.go:471: sentinel.check_role",

@@ -247,7 +247,7 @@ pub(super) const VALKEY_GO_FAILOVER: ClientLibraryPreset = ClientLibraryPreset {
     source: "valkey-io/valkey-go v1.0.76 and pull request 142",
     release: Some("valkey-go, pull request 142 at ee65079"),
     read: &[
-        "same places as in valkey-go: *",
+        "same places as in valkey-go-redirect: *",
         "pull request 142 (ee65079), standalone.go:205-345: capa on_readonly refresh",
         "standalone.go (newStandaloneClient), which dials the configured nodes: warm_up",
     ],

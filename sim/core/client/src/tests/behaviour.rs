@@ -28,7 +28,7 @@ fn a_server_without_the_capability_is_tolerated() {
 
 #[test]
 fn p1_dials_for_each_hop_and_keeps_old_connections_for_5_s() {
-    let mut rig = ClientRig::preset("valkey-go", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-go-redirect", sets(), 1);
     rig.run(ms(3_000), window(ms(20)));
     let ended = rig.ended();
     let (outcome, hops, bounces) = ended[0];
@@ -44,7 +44,10 @@ fn p1_dials_for_each_hop_and_keeps_old_connections_for_5_s() {
 
 #[test]
 fn p1_shares_one_dial_among_concurrent_redirects() {
-    let mut rig = ClientRig::new(policy("valkey-go").expect("known"), busy(10, sets(), 10));
+    let mut rig = ClientRig::new(
+        policy("valkey-go-redirect").expect("known"),
+        busy(10, sets(), 10),
+    );
     rig.run(ms(100), window(ms(0)));
     assert_eq!(rig.dials(), [(ms(0), OLD), (ms(3), NEW)]);
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0); 10]);
@@ -53,7 +56,7 @@ fn p1_shares_one_dial_among_concurrent_redirects() {
 
 #[test]
 fn p1_goes_back_to_the_old_primary_when_the_dial_fails() {
-    let mut rig = ClientRig::preset("valkey-go", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-go-redirect", sets(), 1);
     rig.down = vec![NEW];
     rig.run(ms(50), window(ms(0)));
     assert!(rig.ended().is_empty());
@@ -69,7 +72,7 @@ fn p1_goes_back_to_the_old_primary_when_the_dial_fails() {
 
 #[test]
 fn p2_sends_five_times_and_surfaces() {
-    let mut rig = ClientRig::preset("valkey-java", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-java-redirect", sets(), 1);
     rig.run(ms(1_000), window(ms(500)));
     assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 4, 3)]);
     assert_eq!(rig.count(CommandKind::Set), 5);
@@ -79,7 +82,10 @@ fn p2_sends_five_times_and_surfaces() {
 
 #[test]
 fn p2_ignores_redirects_on_an_abandoned_pool() {
-    let mut rig = ClientRig::new(policy("valkey-java").expect("known"), busy(2, sets(), 2));
+    let mut rig = ClientRig::new(
+        policy("valkey-java-redirect").expect("known"),
+        busy(2, sets(), 2),
+    );
     rig.spec.workload.connections = 2;
     let mut first = true;
     rig.run(ms(100), |addr, command, _| match command {
@@ -235,7 +241,7 @@ fn p7_loops_on_role_without_delay() {
 
 #[test]
 fn p8_reports_and_its_application_may_retry() {
-    let mut rig = ClientRig::preset("valkey-py", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-py-redirect", sets(), 1);
     rig.run(ms(1_000), window(ms(50)));
     assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 0, 0)]);
     let mut rig = ClientRig::preset("valkey-py-retry", sets(), 1);

@@ -39,9 +39,9 @@ fn ignored(rig: &ClientRig) -> Vec<Time> {
 fn a_stale_redirect_is_retried_at_its_sender() {
     for name in [
         "warm",
-        "valkey-go",
+        "valkey-go-redirect",
         "redisson-redirect",
-        "valkey-java",
+        "valkey-java-redirect",
         "valkey-swift",
     ] {
         let mut rig = ClientRig::preset(name, sets(), 1);
@@ -87,7 +87,10 @@ fn equal_epochs_agree_or_are_ignored() {
         _ => served(command),
     });
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0)]);
-    let mut rig = ClientRig::new(policy("valkey-go").expect("known"), busy(10, sets(), 10));
+    let mut rig = ClientRig::new(
+        policy("valkey-go-redirect").expect("known"),
+        busy(10, sets(), 10),
+    );
     rig.run(ms(100), hand_over(ms(0)));
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0); 10]);
 }

@@ -88,11 +88,11 @@ fn an_empty_exec_succeeds_only_if_queued_replies_are_ignored() {
     rig.run(ms(100), rc1);
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 0, 0)]);
     assert_eq!(rig.client.primary(), OLD);
-    let mut rig = ClientRig::preset("valkey-go", transactions(), 1);
+    let mut rig = ClientRig::preset("valkey-go-redirect", transactions(), 1);
     rig.run(ms(100), rc1);
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0)]);
     assert_eq!(rig.count(CommandKind::Exec), 2);
-    let mut rig = ClientRig::preset("valkey-java", transactions(), 1);
+    let mut rig = ClientRig::preset("valkey-java-redirect", transactions(), 1);
     rig.spec.policy.batch = PipelineResendScope::Whole;
     rig.run(ms(100), rc1);
     assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 0, 0)]);

@@ -28,7 +28,14 @@ fn names_are_unique_and_every_preset_is_sound() {
 fn only_a_name_that_turns_redirects_on_has_a_notice() {
     let with_notice = PRESETS.iter().filter(|it| it.option_notice().is_some());
     let names: Vec<_> = with_notice.map(|preset| preset.name).collect();
-    assert_eq!(names, ["valkey-go", "valkey-java", "valkey-py"]);
+    assert_eq!(
+        names,
+        [
+            "valkey-go-redirect",
+            "valkey-java-redirect",
+            "valkey-py-redirect"
+        ]
+    );
 }
 
 #[test]
@@ -45,8 +52,8 @@ fn warm_follows_at_once_without_limit() {
 
 #[test]
 fn p1_dials_for_every_redirect_and_lingers() {
-    let go = get("valkey-go");
-    assert_eq!(go, get("rueidis"));
+    let go = get("valkey-go-redirect");
+    assert_eq!(go, get("rueidis-redirect"));
     assert_eq!(
         (go.reach, go.scope),
         (RedirectConnectionMode::Dial, RedirectScope::Client)
@@ -67,7 +74,7 @@ fn p1_dials_for_every_redirect_and_lingers() {
 
 #[test]
 fn p2_renews_its_pool_in_few_attempts() {
-    let java = get("valkey-java");
+    let java = get("valkey-java-redirect");
     assert_eq!(java.reach, RedirectConnectionMode::NewPool);
     assert_eq!(java.max_redirects, Some(4), "five attempts");
     assert_eq!(java.redirect_deadline, Some(Duration::secs(10)));
@@ -218,17 +225,14 @@ fn p7_asks_for_the_role() {
 
 #[test]
 fn p8_surfaces() {
-    for name in ["valkey-py", "valkey-java-plain"] {
+    for name in ["valkey-py-redirect", "valkey-java"] {
         let policy = get(name);
         assert!(policy.capa);
         assert_eq!(policy.redirect, RedirectAction::Surface);
         assert_eq!(policy.application, SurfacedRedirectHandling::GiveUp);
     }
-    assert_eq!(
-        get("valkey-java-plain").command_timeout,
-        Some(Duration::secs(2))
-    );
-    assert_eq!(get("valkey-py").command_timeout, None);
+    assert_eq!(get("valkey-java").command_timeout, Some(Duration::secs(2)));
+    assert_eq!(get("valkey-py-redirect").command_timeout, None);
     assert!(matches!(
         get("valkey-py-retry").application,
         SurfacedRedirectHandling::Retry { attempts: 10, .. }
@@ -391,12 +395,12 @@ fn moved_aliases_have_the_limit_of_their_cluster_preset() {
 #[test]
 fn sentinel_presets_keep_the_timeouts_of_their_library() {
     for (library, timeout) in [
-        ("valkey-go", Some(10)),
+        ("valkey-go-redirect", Some(10)),
         ("node-redis", None),
         ("redis-rs", None),
         ("redisson", Some(3)),
         // Sentinel's pool bypasses the defaults of the client class.
-        ("valkey-py", Some(5)),
+        ("valkey-py-redirect", Some(5)),
     ] {
         let policy = get(&format!("{library}-sentinel"));
         assert_eq!(
@@ -413,12 +417,12 @@ fn libraries_have_the_same_keepalive_in_every_mode() {
     for (library, keepalive) in [
         ("go-redis", secs(30, 5, 3)),
         ("redis-py", secs(30, 5, 3)),
-        ("valkey-go", secs(1, 15, 9)),
+        ("valkey-go-redirect", secs(1, 15, 9)),
         ("ioredis", secs(30, 1, 10)),
         ("node-redis", secs(30, 1, 10)),
         ("lettuce", secs(13, 13, 3)),
         ("iovalkey", None),
-        ("valkey-py", None),
+        ("valkey-py-redirect", None),
     ] {
         for mode in ["", "-cluster", "-sentinel"] {
             let name = format!("{library}{mode}");

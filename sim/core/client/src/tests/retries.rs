@@ -25,7 +25,7 @@ fn through_outage(preset: &str, mix: CommandMix, millis: u64) -> ClientRig {
 
 #[test]
 fn valkey_go_retries_reads_without_limit_and_writes_never() {
-    let outcome = |mix| outcomes(&through_outage("valkey-go", mix, 60_000));
+    let outcome = |mix| outcomes(&through_outage("valkey-go-redirect", mix, 60_000));
     assert_eq!(outcome(gets()), [CommandOutcome::Served]);
     assert_eq!(outcome(sets()), [CommandOutcome::Unreachable]);
     let loading = CommandOutcome::Error(ErrorKind::Loading);
@@ -34,7 +34,7 @@ fn valkey_go_retries_reads_without_limit_and_writes_never() {
         (error(ErrorKind::Loading), loading),
     ] {
         for (mix, expected) in [(gets(), CommandOutcome::Served), (sets(), of_write)] {
-            let mut rig = ClientRig::preset("valkey-go", mix, 1);
+            let mut rig = ClientRig::preset("valkey-go-redirect", mix, 1);
             rig.run(ms(40_000), |_, command, now| {
                 if command != Command::ClientCapa && now < ms(30_000) {
                     trouble
@@ -65,7 +65,7 @@ fn go_redis_closes_every_connection_that_answers_readonly() {
 
 #[test]
 fn a_budget_is_shared_by_redirects_and_errors() {
-    let mut rig = ClientRig::preset("valkey-java", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-java-redirect", sets(), 1);
     let mut sends = 0;
     rig.run(ms(20_000), |addr, command, _| {
         if command == Command::ClientCapa {

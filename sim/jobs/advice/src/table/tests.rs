@@ -262,10 +262,13 @@ fn each_change_of_clients_is_valid_and_is_in_place_once_it_is_applied() {
 fn a_real_library_gets_only_parameters_that_the_scenario_sets() {
     let of_library = |name, policy| overrides(name, &with_client("", policy, "{}"));
     assert_eq!(
-        of_library("start-at-primary", "{preset: valkey-go, capa: true}"),
+        of_library(
+            "start-at-primary",
+            "{preset: valkey-go-redirect, capa: true}"
+        ),
         ["app:start=a"]
     );
-    assert_eq!(of_library("ask-for-roles", "valkey-go"), [""; 0]);
+    assert_eq!(of_library("ask-for-roles", "valkey-go-redirect"), [""; 0]);
     assert_eq!(of_library("set-timeouts", "ioredis"), [""; 0]);
 
     let tuned = "{preset: ioredis, timeout_resends: 3}";

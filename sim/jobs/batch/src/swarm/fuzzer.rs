@@ -256,7 +256,7 @@ mod tests {
             "name": "late",
             "version": "9.1",
             "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
-            "clients": [{"name": "app", "library": "valkey-go",
+            "clients": [{"name": "app", "library": "valkey-go-redirect",
                 "workload": {"pace": {"closed": {"workers": 1, "think": "100ms"}}}}],
             "timeline": [{"at": "1500ms", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}],
             "phases": {"faults_until": "3s", "load_until": "4s"},

@@ -74,7 +74,7 @@ fn pair(clients: u32) -> Arc<Plan> {
     plan(&json!({
         "name": "pair",
         "nodes": [{"name": "a", "port": 7000}, {"name": "b", "port": 7001, "replica_of": "a"}],
-        "clients": [{"name": "newcomer-1", "count": clients, "library": "valkey-java"}],
+        "clients": [{"name": "newcomer-1", "count": clients, "library": "valkey-java-redirect"}],
     }))
 }
 

@@ -135,7 +135,7 @@ pub fn default_preset(in_cluster: bool) -> &'static str {
     if in_cluster {
         "valkey-go-cluster"
     } else {
-        "valkey-go"
+        "valkey-go-redirect"
     }
 }
 

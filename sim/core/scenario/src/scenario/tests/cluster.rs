@@ -332,7 +332,7 @@ fn clients_that_do_not_fit_a_cluster() {
     let group = |value: Value| json!([value]);
     rejects(
         "/clients",
-        group(json!({"name": "app", "library": "valkey-go"})),
+        group(json!({"name": "app", "library": "valkey-go-redirect"})),
         "clients[0].library",
         &["does not support clusters", "\"jedis-cluster\""],
     );
@@ -419,7 +419,7 @@ fn a_policy_that_contradicts_itself_is_a_mistake() {
     set(
         &mut document,
         "/clients/0/library",
-        json!({"preset": "valkey-go", "scope": "command"}),
+        json!({"preset": "valkey-go-redirect", "scope": "command"}),
     );
     let error = parse_value(&document).expect_err("a new connection moves the whole client");
     assert_eq!(error.path, "clients[0]");

@@ -121,7 +121,7 @@ fn a_scenario_with_everything_is_resolved() {
         },
         "clients": [
             {"name": "app", "count": 20, "start": ["old", "new"], "arrive": {"from": "0", "to": "1s"},
-             "library": {"preset": "valkey-go", "max_redirects": 5}, "readonly": true,
+             "library": {"preset": "valkey-go-redirect", "max_redirects": 5}, "readonly": true,
              "workload": {"pace": {"open": {"every": "5ms", "max_open": 10}}, "mix": {"get": 3, "set": 1}}},
             {"name": "other", "library": "warm", "arrive": "1s"}
         ],

@@ -102,7 +102,7 @@ fn null_hides_no_mistake() {
         ),
         (
             "/clients/0/library",
-            json!({"preset": "valkey-go", "capa": null}),
+            json!({"preset": "valkey-go-redirect", "capa": null}),
             "capa",
         ),
     ] {
