@@ -35,7 +35,8 @@ STANDALONE, CLUSTER, SENTINEL = ALL = ("", "-cluster", "-sentinel")
 
 Library = collections.namedtuple("Library", "name preset modes command")
 LIBRARIES = [
-    Library("valkey-py", "valkey-py", ALL, VALKEY_PY),
+    Library("valkey-py", "valkey-py-redirect", [STANDALONE], VALKEY_PY),
+    Library("valkey-py", "valkey-py", [CLUSTER, SENTINEL], VALKEY_PY),
     Library("valkey-py follow", "valkey-py-retry", [STANDALONE], f"{VALKEY_PY} --follow"),
     Library("valkey-py reads", "valkey-py-retry", [STANDALONE], f"{VALKEY_PY} --follow --reads"),
     Library("redis-py", "redis-py", ALL, f"{PYTHON} python/redis_py.py"),
@@ -49,10 +50,11 @@ LIBRARIES = [
     Library("hiredis", "hiredis", [STANDALONE], "target/hiredis"),
 ]
 # These join the trial once they are built, as README.md describes.
-OPTIONAL = {
-    "target/go-redis": Library("go-redis", "go-redis", ALL, "target/go-redis"),
-    "target/valkey-go": Library("valkey-go", "valkey-go", ALL, "target/valkey-go"),
-}
+OPTIONAL = [
+    Library("go-redis", "go-redis", ALL, "target/go-redis"),
+    Library("valkey-go", "valkey-go-redirect", [STANDALONE], "target/valkey-go"),
+    Library("valkey-go", "valkey-go", [CLUSTER, SENTINEL], "target/valkey-go"),
+]
 
 # A variant of a scenario has a name, and replaces some of the scenario's fields.
 Failover = collections.namedtuple(
@@ -395,7 +397,8 @@ def main():
     options = parse_arguments()
     program = options.rebound.resolve()
     libraries = list(LIBRARIES)
-    for built, library in OPTIONAL.items():
+    for library in OPTIONAL:
+        built = library.command
         if (HERE / built).exists():
             libraries.append(library)
         else:

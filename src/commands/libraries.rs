@@ -148,8 +148,9 @@ fn render_list() -> String {
         text += &format!("{heading}:\n{}\n", wrap(&names, "  "));
     }
 
-    let usage = "A name with -recipe has the recommended options. `rebound libraries NAME` shows a \
-                 library's release, its parameters and their sources.";
+    let usage = "A plain name has the library's defaults, -redirect turns redirects on, and -recipe \
+                 has the recommended options. `rebound libraries NAME` shows a library's release, its \
+                 parameters and their sources.";
     text + &wrap(usage, "")
 }
 

@@ -130,7 +130,7 @@ fn jedis_follows_a_switch_despite_a_silent_sentinel() {
 /// Before 3.0.25 the library ignores `+switch-master`, so only the closed connection frees it.
 #[test]
 fn stackexchange_redis_closes_a_connection_after_four_timeouts() {
-    let predicted = outage(silent_host(), json!("stackexchange-redis-sentinel"));
+    let predicted = outage(silent_host(), json!("stackexchange-redis-2-sentinel"));
     assert!((20.0..30.0).contains(&predicted), "{predicted}");
 }
 
@@ -232,30 +232,46 @@ fn lettuce_reroutes_the_commands_for_a_dead_node_once_it_is_forgotten() {
     assert!(forgotten < 20.0, "{forgotten}");
 }
 
+/// In the scorecard, valkey-go and valkey-py stay with the demoted primary.
 #[test]
-fn a_name_that_turns_redirects_on_points_to_the_defaults_in_every_command() {
+fn a_plain_name_has_the_defaults_and_follows_no_redirect() {
+    for library in ["valkey-go", "rueidis", "valkey-py", "valkey-java"] {
+        assert!(outage(moved_name(), json!(library)) > STUCK, "{library}");
+    }
+}
+
+#[test]
+fn the_fix_of_a_plain_library_is_its_redirect_name() {
     let lab = Lab::light();
     lab.write("valkey.conf", "appendonly yes\n");
-    let drill = "drill valkey.conf --seeds 1 --jobs 1 --clients 2 --drill planned-failover";
+    let drill = "rebound drill valkey.conf --mode standalone --seeds 1 --clients 2 --no-variations \
+                 --drill planned-failover --max-outage 5s";
 
-    for command in [
-        "run clean-failover --no-advice --set library=",
-        "sweep clean-failover --seeds 0..2 --no-advice --set library=",
-        &format!("{drill} --no-advice --client "),
-    ] {
-        for (library, has_notice) in [
-            ("valkey-go", true),
-            ("valkey-py", true),
-            ("valkey-go-plain", false),
+    for library in ["valkey-go", "valkey-java"] {
+        let with_option = format!("{library}-redirect");
+        for command in [
+            format!("{drill} --client "),
+            "rebound run clean-failover --set library=".to_owned(),
         ] {
-            let output = lab
-                .shell(&format!("rebound {command}{library} 2>&1"))
-                .stdout;
-            let text = output.split_whitespace().collect::<Vec<_>>().join(" ");
-            let notice = format!("{library} has redirects turned on; {library}-plain has its");
-            assert_eq!(text.contains(&notice), has_notice, "{output}");
+            let plain = lab.shell(&format!("{command}{library}"));
+            assert_eq!(plain.code, 1, "{}", plain.stdout);
+            assert!(plain.stdout.contains(&with_option), "{}", plain.stdout);
+
+            let fixed = lab.shell(&format!("{command}{with_option}"));
+            assert_eq!(fixed.code, 0, "{}", fixed.stdout);
         }
     }
+}
+
+/// In the scorecard, valkey-py is stuck in `silent-host-and-sentinel`, and its recipe is not.
+#[test]
+fn valkey_py_waits_for_a_silent_sentinel() {
+    let mut scenario = silent_host();
+    let steps = scenario["timeline"].as_array_mut().expect("steps");
+    steps.push(json!({"at": "11s", "do": {"host_down": {"node": "sentinel/0"}}}));
+
+    assert!(outage(scenario.clone(), json!("valkey-py-sentinel")) > STUCK);
+    assert!(outage(scenario, json!("valkey-py-sentinel-recipe")) < 20.0);
 }
 
 #[test]

@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Compares each preset with the scorecard's measurements of its library.
 
-Exits with 1 if a model is stuck where its library recovers, if reports/presets.md lacks another
-difference, or if `rebound libraries` marks the wrong presets as compared.
+Exits with 1 if a model is stuck where its library recovers, if a library's plain name recovers where
+its defaults are stuck, if reports/presets.md lacks another difference, or if `rebound libraries`
+marks the wrong presets as compared.
 """
 
 from __future__ import annotations
@@ -38,6 +39,10 @@ GENERATED = re.compile(r"(?<=<!-- generated: comparison -->\n).*?(?=<!-- end -->
 LOST_REPLIES = ("lost-reply", "closed-connection")
 # The presets that are not named after the scorecard's entry and mode.
 OTHER_NAMES = {"valkey-glide-cluster": "glide-cluster"}
+# The one case in which a plain name recovers although its library is stuck. Its cause is unknown.
+KNOWN_FALSE_RECOVERY = ("redisson-cluster", "client-partition")
+# The endings of the presets that have other settings than their library's defaults.
+WITH_OPTIONS = ("-recipe", "-redirect")
 # The two runs have different elections, whose length varies by about this much.
 TOLERANCE_SECONDS = 1.5
 
@@ -64,6 +69,12 @@ class Comparison:
     def is_falsely_stuck(self) -> bool:
         return self.predicted == ENDLESS and self.measured != ENDLESS
 
+    @property
+    def hides_stuck_defaults(self) -> bool:
+        if self.preset.endswith(WITH_OPTIONS):
+            return False
+        return self.measured == ENDLESS and self.predicted != ENDLESS
+
     def __str__(self) -> str:
         return f"{self.failover} ({self.describe(self.predicted)} / {self.describe(self.measured)})"
 
@@ -78,12 +89,14 @@ def read_policies(rebound: Path) -> dict[str, Json]:
     return {policy["name"]: policy for policy in listed["policies"]}
 
 
-def preset_name(library: str, mode: str, settings: str, policies: dict[str, Json]) -> str:
+def preset_name(library: str, mode: str, settings: str) -> str:
+    # Without a name that moves, a recipe turns redirects on.
+    if mode == "standalone":
+        return f"{library}-redirect" if settings == "recipe" else library
+
     name = library if mode == "dns" else f"{library}-{mode}"
     name = OTHER_NAMES.get(name, name)
-    if settings == "recipe":
-        return f"{name}-recipe"
-    return f"{name}-plain" if f"{name}-plain" in policies else name
+    return f"{name}-recipe" if settings == "recipe" else name
 
 
 def measure(failover: str, log: Log) -> float | None:
@@ -105,7 +118,7 @@ def collect(runner: Runner, policies: dict[str, Json]) -> Json:
     """Returns each mode's measurements, from the scorecard's cache."""
     modes: Json = {}
     for cell in list_cells(read_libraries(), 1):
-        preset = preset_name(cell.library.name, cell.mode, cell.settings, policies)
+        preset = preset_name(cell.library.name, cell.mode, cell.settings)
         if cell.case in HEALTHY or preset not in policies or not runner.file(cell).exists():
             continue
 
@@ -144,7 +157,7 @@ def render(by_preset: dict[str, list[Comparison]]) -> str:
     rows = []
     by_settings: dict[str, list[Comparison]] = defaultdict(list)
     for name, cases in by_preset.items():
-        by_settings["Recipe" if name.endswith("-recipe") else "Defaults"] += cases
+        by_settings["Recipe" if name.endswith(WITH_OPTIONS) else "Defaults"] += cases
         better = [str(case) for case in cases if case.is_optimistic]
         worse = [str(case) for case in cases if not case.agrees and not case.is_optimistic]
         rows.append([f"`{name}`", agreement(cases), ", ".join(better), ", ".join(worse)])
@@ -185,6 +198,8 @@ def find_problems(
             # A run would blame the library for this, so no entry in the report excuses it.
             if case.is_falsely_stuck:
                 problems.append(f"{name} is stuck where its library recovers: {case}")
+            elif case.hides_stuck_defaults and (name, case.failover) != KNOWN_FALSE_RECOVERY:
+                problems.append(f"{name} recovers where its library is stuck: {case}")
             elif not case.agrees and f" {case.failover} (" not in rows[name]:
                 problems.append(
                     f"{name} differs in {case}: correct it, or record that with --write"

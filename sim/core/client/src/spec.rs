@@ -5,7 +5,7 @@ use crate::policy::{
     RedirectScope, RefreshPolicy,
 };
 use crate::workload::{CommandMixWeights, Workload, WorkloadPace};
-use rebound_engine::{Distribution, Duration};
+use rebound_engine::{Distribution, Duration, Time};
 use rebound_server::valkey::Addr;
 
 /// The limit on a client's open commands, so that batch indexes fit in 16 bits.
@@ -102,6 +102,14 @@ impl ClientSpec {
     pub(crate) fn is_sentinel(&self, addr: Addr) -> bool {
         let (first, count) = self.sentinels;
         (first.0..first.0 + count).contains(&addr.0)
+    }
+
+    /// Returns the time at which a wait of at most `timeout` for `addr` ends.
+    pub(crate) fn deadline_for(&self, addr: Addr, now: Time, timeout: Duration) -> Time {
+        match &self.policy.sentinel {
+            Some(policy) if policy.waits_forever && self.is_sentinel(addr) => Time::NEVER,
+            Some(_) | None => now + timeout,
+        }
     }
 
     /// Returns the address of the Sentinel with this index, wrapping around.

@@ -74,11 +74,10 @@ impl fmt::Display for ReportedLibrary {
     }
 }
 
-/// Returns the preset of a library's defaults. A standalone preset that needs an option, such as the
-/// redirect capability, has a `-plain` counterpart.
+/// Returns the preset of a library's defaults.
 fn with_defaults(library: &str, mode: DeploymentMode) -> Option<&'static ClientLibraryPreset> {
     if mode == DeploymentMode::Standalone {
-        preset(&format!("{library}-plain")).or_else(|| preset(library))
+        preset(library)
     } else {
         preset(&format!("{library}-{mode}"))
     }
@@ -103,7 +102,7 @@ mod tests {
             ("go-redis(,go1.26)", "v9.21.0", "go-redis-9.17", Covered),
             ("go-redis", "9.23.0", "go-redis-9.22", Covered),
             ("go-redis", "9.24.0", "go-redis", Covered),
-            ("valkey", "1.0.76", "valkey-go-plain", Covered),
+            ("valkey", "1.0.76", "valkey-go", Covered),
         ] {
             let library = ReportedLibrary::parse(name, version);
             let (preset, found) = library.nearest_preset(Standalone).expect("a preset");

@@ -225,8 +225,8 @@ static LIBRARIES: &[KnownLibrary] = &[
         name: "stackexchange-redis",
         declared_as: &["se.redis*"],
         presets: &[
-            preset([2, 7, 10]..[3, 0, 25], "stackexchange-redis"),
-            preset([3, 0, 25]..[4, 0, 0], "stackexchange-redis-3"),
+            preset([2, 7, 10]..[3, 0, 25], "stackexchange-redis-2"),
+            preset([3, 0, 25]..[4, 0, 0], "stackexchange-redis"),
         ],
         ..UNKNOWN
     },

@@ -19,9 +19,8 @@ impl Client {
         class: ConnectionPurpose,
         addr: Addr,
     ) -> u32 {
-        let slot = self
-            .conns
-            .open(class, addr, ctx.now + spec.policy.dial_timeout);
+        let deadline = spec.deadline_for(addr, ctx.now, spec.policy.dial_timeout);
+        let slot = self.conns.open(class, addr, deadline);
         ctx.effects.push(Effect::Dial(ConnSlot(slot), addr));
         slot
     }

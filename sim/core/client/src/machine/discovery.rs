@@ -160,7 +160,8 @@ impl Client {
         let query = Client::probe_query(spec, self.probe.addr);
         self.send(ctx, slot, LibraryRequestKind::Role.tag(), query);
         self.probe.slot = Some(slot);
-        self.probe.deadline = ctx.now + spec.policy.reply_timeout();
+        let timeout = spec.policy.reply_timeout();
+        self.probe.deadline = spec.deadline_for(self.probe.addr, ctx.now, timeout);
     }
 
     /// Handles the reply to `ROLE` or to a Sentinel query.

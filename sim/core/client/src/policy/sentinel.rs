@@ -38,6 +38,9 @@ pub struct SentinelClientPolicy {
     /// old primary only when that attempt has ended, unless a Sentinel has reported the node down.
     #[serde(default)]
     pub checks_nodes: bool,
+    /// If true, its timeouts do not apply to Sentinels, so it waits for a silent one.
+    #[serde(default)]
+    pub waits_forever: bool,
 }
 
 /// The query for the primary's address.

@@ -269,6 +269,10 @@ pub(super) fn glide() -> Policy {
             cluster.moved_promotes = true;
             cluster.on_moved = rarely;
             cluster.on_trouble = rarely;
+            // A timeout refreshes nothing, so the client stays with a frozen primary.
+            cluster
+                .trouble
+                .retain(|event| *event != RefreshTrigger::Timeout);
             cluster.every = Some(Duration::secs(60));
             cluster.own_address = SelfRedirectAction::Reconnect;
             cluster.retry_at = RetryTarget::OtherNode;

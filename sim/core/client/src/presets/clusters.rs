@@ -41,7 +41,7 @@ pub(super) const VALKEY_GO_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "cluster.go:530-553: cluster.send_to cluster.read_from",
     ],
     build: valkey_go,
-    ..super::redirecting::VALKEY_GO
+    ..super::redirecting::VALKEY_GO_REDIRECT
 };
 
 pub(super) const JEDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -262,6 +262,7 @@ pub(super) const GLIDE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "cluster_async/mod.rs:1402-1490: cluster.moved_corrects cluster.own_address",
         "cluster_async/mod.rs:3378-3427: dial_backoff cluster.retry_at",
         "cluster_topology.rs:33-36: cluster.on_moved cluster.on_trouble",
+        "measured (reports/presets.md): cluster.trouble",
         "cluster_async/mod.rs (update_upon_moved_error): cluster.moved_promotes",
         "cluster_async/mod.rs:4438: warm_up ask_over",
         "cluster_async/mod.rs:1402-1490: cluster.on_ask linger",
@@ -405,11 +406,14 @@ pub(super) const REDISSON_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const STACKEXCHANGE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "stackexchange-redis-cluster",
-    aliases: &["stackexchange-redis-3-cluster"],
+    aliases: &[
+        "stackexchange-redis-2-cluster",
+        "stackexchange-redis-3-cluster",
+    ],
     id: "C12",
     represents: "StackExchange.Redis: follows once; only the fourth timeout closes a silent connection",
     read: &[
-        "same places as in stackexchange-redis-3-sentinel: *",
+        "same places as in stackexchange-redis-sentinel: *",
         "ServerSelectionStrategy.cs:211-260: redirect max_redirects redirect_delay",
         "ServerSelectionStrategy.cs:211-260: cluster.moved_corrects",
         "ConnectionMultiplexer.cs:384-388: cluster.on_moved cluster.on_ask",

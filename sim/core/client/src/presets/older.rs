@@ -45,7 +45,7 @@ pub(super) const REDIS_PY_5_SENTINEL: ClientLibraryPreset = ClientLibraryPreset 
         "redis/connection.py:213: dial_timeout command_timeout keepalive",
         "as in valkey-py-sentinel: *",
     ],
-    build: || without_timeouts(sentinels::VALKEY_PY.policy()),
+    build: || without_timeouts(sentinels::valkey_py()),
     ..sentinels::REDIS_PY
 };
 

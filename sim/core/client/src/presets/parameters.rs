@@ -116,6 +116,7 @@ fn is_off(policy: &Policy, name: &str) -> bool {
         "cluster.ask_timeout" => cluster.is_some_and(|cluster| cluster.ask_timeout.is_none()),
         "sentinel.fails_waiting" => sentinel.is_some_and(|sentinel| !sentinel.fails_waiting),
         "sentinel.checks_nodes" => sentinel.is_some_and(|sentinel| !sentinel.checks_nodes),
+        "sentinel.waits_forever" => sentinel.is_some_and(|sentinel| !sentinel.waits_forever),
         "cluster.ask_others" => cluster.is_some_and(|cluster| cluster.ask_others == 0),
         "cluster.ask_at_start" => cluster.is_some_and(|cluster| cluster.ask_at_start == 0),
         "cluster.refresh_cost" => {

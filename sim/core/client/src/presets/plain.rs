@@ -1,6 +1,6 @@
 //! Standalone clients as most applications construct them, where that differs from a library's other presets.
 
-use super::{ClientLibraryPreset, preset, redirecting, standalone};
+use super::{ClientLibraryPreset, redirecting, standalone};
 use crate::policy::{ErrorAction, KeepalivePolicy, Policy, RedirectAction};
 use rebound_engine::Duration;
 
@@ -32,8 +32,11 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     represents: "valkey-go with its defaults, which do not declare the capability",
     id: "P6",
     read: &["as in valkey-go-redirect: *"],
-    build: || without_capability(redirecting::valkey_go()),
-    ..redirecting::VALKEY_GO
+    build: || Policy {
+        capa: false,
+        ..redirecting::valkey_go()
+    },
+    ..redirecting::VALKEY_GO_REDIRECT
 };
 
 pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
@@ -41,9 +44,11 @@ pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &["valkey-py-plain"],
     represents: "valkey-py with its defaults: no capability, timeout or retry",
     id: "P6",
+    source: "valkey-io/valkey-py 6.2.0",
+    release: Some("valkey-py 6.2.0"),
     read: &["as in valkey-py-redirect: *"],
-    build: || without_capability(redirecting::VALKEY_PY.policy()),
-    ..redirecting::VALKEY_PY
+    build: || without_capability(redirecting::VALKEY_PY_REDIRECT.policy()),
+    ..redirecting::VALKEY_PY_REDIRECT
 };
 
 pub(super) const REDIS_PY_FROM_URL: ClientLibraryPreset = ClientLibraryPreset {
@@ -61,17 +66,6 @@ pub(super) const REDIS_PY_FROM_URL: ClientLibraryPreset = ClientLibraryPreset {
     },
     ..standalone::REDIS_PY
 };
-
-impl ClientLibraryPreset {
-    /// Returns a notice if the preset has a library's own name, but not that library's defaults.
-    pub fn option_notice(&self) -> Option<String> {
-        let plain = preset(&format!("{}-plain", self.name))?;
-        Some(format!(
-            "{} has redirects turned on; {} has its defaults.",
-            self.name, plain.name
-        ))
-    }
-}
 
 fn without_capability(policy: Policy) -> Policy {
     Policy {

@@ -49,6 +49,9 @@ pub(super) fn python(defaults: Policy) -> Policy {
         on_loading: Some(ErrorAction::Leave),
         ..with_timeouts(defaults)
     };
+    if let Some(sentinel) = &mut policy.sentinel {
+        sentinel.waits_forever = false;
+    }
 
     // The library refreshes its slot map after a failure, even if it does not retry.
     if let Some(cluster) = &mut policy.cluster {

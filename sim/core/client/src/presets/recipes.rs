@@ -34,7 +34,7 @@ recipe! {
 
 recipe! {
     "valkey-py" "6.2.0", "valkey_py.py", recipe_policies::python;
-    VALKEY_PY "": plain::VALKEY_PY, ["valkey-py-plain-recipe"];
+    VALKEY_PY "": plain::VALKEY_PY, ["valkey-py-plain-recipe", "valkey-py-redirect-recipe"];
     VALKEY_PY_SENTINEL "-sentinel": sentinels::VALKEY_PY, [];
     VALKEY_PY_CLUSTER "-cluster": clusters::VALKEY_PY_CLUSTER, [];
 }
@@ -72,7 +72,7 @@ recipe! {
 
 recipe! {
     "valkey-go" "1.0.80", "valkey_go.go", recipe_policies::valkey_go;
-    VALKEY_GO "": plain::VALKEY_GO, ["valkey-go-plain-recipe"];
+    VALKEY_GO "": plain::VALKEY_GO, ["valkey-go-plain-recipe", "valkey-go-redirect-recipe"];
     VALKEY_GO_SENTINEL "-sentinel": sentinels::VALKEY_GO, [];
     VALKEY_GO_CLUSTER "-cluster": clusters::VALKEY_GO_CLUSTER, [];
 }

@@ -11,7 +11,7 @@ use crate::policy::{
 };
 use rebound_engine::Duration;
 
-pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
+pub(super) const VALKEY_GO_REDIRECT: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-go-redirect",
     aliases: &["rueidis-redirect"],
     id: "P1",
@@ -40,7 +40,7 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     build: valkey_go,
 };
 
-pub(super) const VALKEY_JAVA: ClientLibraryPreset = ClientLibraryPreset {
+pub(super) const VALKEY_JAVA_REDIRECT: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-java-redirect",
     aliases: &[],
     id: "P2",
@@ -78,14 +78,14 @@ pub(super) const VALKEY_JAVA_60: ClientLibraryPreset = ClientLibraryPreset {
         };
         valkey_java(60, Duration::secs(60), backoff)
     },
-    ..VALKEY_JAVA
+    ..VALKEY_JAVA_REDIRECT
 };
 
-pub(super) const VALKEY_JAVA_PLAIN: ClientLibraryPreset = ClientLibraryPreset {
+pub(super) const VALKEY_JAVA: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-java",
     aliases: &["valkey-java-plain"],
     id: "P8",
-    represents: "valkey-java's plain pools, which declare the capability by default and do not follow",
+    represents: "valkey-java with its defaults: its pools declare the capability, and do not follow",
     read: &[
         "same places as in valkey-java-redirect: *",
         "Connection.java:443-449: redirect",
@@ -101,7 +101,7 @@ pub(super) const VALKEY_JAVA_PLAIN: ClientLibraryPreset = ClientLibraryPreset {
         notices_close: false,
         ..surfacing_policy()
     },
-    ..VALKEY_JAVA
+    ..VALKEY_JAVA_REDIRECT
 };
 
 pub(super) const VALKEY_SWIFT: ClientLibraryPreset = ClientLibraryPreset {
@@ -200,7 +200,7 @@ pub(super) const REDISSON_SINGLE: ClientLibraryPreset = ClientLibraryPreset {
     ..REDISSON
 };
 
-pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
+pub(super) const VALKEY_PY_REDIRECT: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-py-redirect",
     aliases: &[],
     id: "P8",
@@ -235,7 +235,7 @@ pub(super) const VALKEY_PY_RETRY: ClientLibraryPreset = ClientLibraryPreset {
         },
         ..surfacing_policy()
     },
-    ..VALKEY_PY
+    ..VALKEY_PY_REDIRECT
 };
 
 /// The library waits 2^n µs plus as much again at random, at most 1 s.

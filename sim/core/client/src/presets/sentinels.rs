@@ -64,8 +64,8 @@ pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-py-sentinel",
-    represents: "valkey-py with Sentinel: like redis-py, but without keepalive, and it keeps \
-                 the connection after UNBLOCKED",
+    represents: "valkey-py with Sentinel: like redis-py, but without keepalive or a timeout for \
+                 Sentinels, and it keeps the connection after UNBLOCKED",
     source: "valkey-io/valkey-py 6.2.0",
     release: Some("valkey-py 6.2.0"),
     read: &[
@@ -75,13 +75,20 @@ pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
         "valkey/sentinel.py, which subscribes to nothing: sentinel.on_switch",
         "valkey/sentinel.py (SentinelManagedConnection.read_response): on_readonly",
         "valkey/connection.py:159-160: dial_timeout command_timeout",
+        "valkey/sentinel.py (Sentinel.__init__), valkey/client.py:180-181: sentinel.waits_forever",
         "valkey/connection.py:228: dial_attempts timeout_resends",
         "valkey/client.py (_disconnect_raise_connect): resubscribe",
         "valkey/connection.py:1131-1165: notices_close unsent_timeout warm_up",
         "valkey/client.py:560-571: on_noreplicas on_transient on_timeout",
         "valkey/connection.py (on_connect): readonly",
     ],
-    build: valkey_py,
+    build: || {
+        let mut policy = valkey_py();
+        if let Some(sentinel) = &mut policy.sentinel {
+            sentinel.waits_forever = true;
+        }
+        policy
+    },
     ..REDIS_PY
 };
 
@@ -265,8 +272,8 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
     ..super::redirecting::REDISSON
 };
 
-pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
-    name: "stackexchange-redis-sentinel",
+pub(super) const STACKEXCHANGE_2: ClientLibraryPreset = ClientLibraryPreset {
+    name: "stackexchange-redis-2-sentinel",
     aliases: &[],
     id: "S7",
     represents: "StackExchange.Redis with Sentinel before 3.0.25: ignores a switch between \
@@ -299,14 +306,15 @@ pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
     },
 };
 
-pub(super) const STACKEXCHANGE_3: ClientLibraryPreset = ClientLibraryPreset {
-    name: "stackexchange-redis-3-sentinel",
+pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
+    name: "stackexchange-redis-sentinel",
+    aliases: &["stackexchange-redis-3-sentinel"],
     represents: "StackExchange.Redis with Sentinel since 3.0.25: asks each second while it is \
                  not connected, and at +switch-master",
     source: "StackExchange/StackExchange.Redis 3.1.31",
     release: Some("StackExchange.Redis 3.1.31"),
     read: &[
-        "same places as in stackexchange-redis-sentinel: *",
+        "same places as in stackexchange-redis-2-sentinel: *",
         "ConnectionMultiplexer.Sentinel.cs:434-499: sentinel.each_connection sentinel.on_switch",
         "DefaultOptionsProvider.cs:206: command_timeout unsent_timeout",
         "PhysicalConnection.cs:837: on_timeout",
@@ -319,7 +327,7 @@ pub(super) const STACKEXCHANGE_3: ClientLibraryPreset = ClientLibraryPreset {
             ..QUERY_BEFORE_CONNECT
         })
     },
-    ..STACKEXCHANGE
+    ..STACKEXCHANGE_2
 };
 
 pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
@@ -353,7 +361,7 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
         }),
         ..valkey_go()
     },
-    ..super::redirecting::VALKEY_GO
+    ..super::redirecting::VALKEY_GO_REDIRECT
 };
 
 pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
@@ -427,6 +435,7 @@ pub(super) const QUERY_BEFORE_CONNECT: SentinelClientPolicy = SentinelClientPoli
     on_switch: None,
     fails_waiting: false,
     checks_nodes: false,
+    waits_forever: false,
 };
 
 /// Adds Sentinel to ioredis or iovalkey, which queue commands while they reconnect, for up to 20
@@ -450,7 +459,7 @@ fn queueing_sentinel_policy(standalone_policy: Policy) -> Policy {
 
 /// Sentinel's pool creates bare connections, which have a 5 s timeout and no retries whatever the
 /// defaults of the client class are.
-fn valkey_py() -> Policy {
+pub(super) fn valkey_py() -> Policy {
     Policy {
         on_readonly: ErrorAction::Leave,
         dial_attempts: Some(1),

@@ -256,7 +256,7 @@ pub(super) const VALKEY_GO_FAILOVER: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
     name: "stackexchange-redis",
-    aliases: &["stackexchange-redis-3"],
+    aliases: &["stackexchange-redis-2", "stackexchange-redis-3"],
     id: "P6",
     represents: "StackExchange.Redis with one endpoint: a command has 5 s, and a connection that \
                  is silent for 20 s is closed",

@@ -25,17 +25,20 @@ fn names_are_unique_and_every_preset_is_sound() {
 }
 
 #[test]
-fn only_a_name_that_turns_redirects_on_has_a_notice() {
-    let with_notice = PRESETS.iter().filter(|it| it.option_notice().is_some());
-    let names: Vec<_> = with_notice.map(|preset| preset.name).collect();
-    assert_eq!(
-        names,
-        [
-            "valkey-go-redirect",
-            "valkey-java-redirect",
-            "valkey-py-redirect"
-        ]
-    );
+fn a_plain_name_lacks_the_option_of_its_redirect_name() {
+    for name in ["valkey-go", "rueidis", "valkey-py", "redisson"] {
+        assert!(!get(name).capa, "{name}");
+        assert!(get(&format!("{name}-redirect")).capa, "{name}");
+    }
+    assert_eq!(get("valkey-java").redirect, RedirectAction::Surface);
+    assert_eq!(get("valkey-java-redirect").redirect, RedirectAction::Follow);
+
+    // In valkey-go, one option declares the capability and follows redirects.
+    let with_capability = Policy {
+        capa: true,
+        ..get("valkey-go")
+    };
+    assert_eq!(with_capability, get("valkey-go-redirect"));
 }
 
 #[test]
@@ -395,12 +398,12 @@ fn moved_aliases_have_the_limit_of_their_cluster_preset() {
 #[test]
 fn sentinel_presets_keep_the_timeouts_of_their_library() {
     for (library, timeout) in [
-        ("valkey-go-redirect", Some(10)),
+        ("valkey-go", Some(10)),
         ("node-redis", None),
         ("redis-rs", None),
         ("redisson", Some(3)),
         // Sentinel's pool bypasses the defaults of the client class.
-        ("valkey-py-redirect", Some(5)),
+        ("valkey-py", Some(5)),
     ] {
         let policy = get(&format!("{library}-sentinel"));
         assert_eq!(
@@ -417,12 +420,12 @@ fn libraries_have_the_same_keepalive_in_every_mode() {
     for (library, keepalive) in [
         ("go-redis", secs(30, 5, 3)),
         ("redis-py", secs(30, 5, 3)),
-        ("valkey-go-redirect", secs(1, 15, 9)),
+        ("valkey-go", secs(1, 15, 9)),
         ("ioredis", secs(30, 1, 10)),
         ("node-redis", secs(30, 1, 10)),
         ("lettuce", secs(13, 13, 3)),
         ("iovalkey", None),
-        ("valkey-py-redirect", None),
+        ("valkey-py", None),
     ] {
         for mode in ["", "-cluster", "-sentinel"] {
             let name = format!("{library}{mode}");

@@ -168,9 +168,9 @@ fn a_client_that_starts_at_a_sentinel_keeps_its_subscription() {
 #[test]
 fn stackexchange_redis_follows_a_switch_only_since_its_fix() {
     let last = |preset| last_target(preset, |_| {}).0;
-    assert_eq!(last("stackexchange-redis-sentinel"), OLD);
-    assert_eq!(last("stackexchange-redis-3-sentinel"), NEW);
-    let unreachable = last_target("stackexchange-redis-sentinel", |rig| rig.down.push(OLD));
+    assert_eq!(last("stackexchange-redis-2-sentinel"), OLD);
+    assert_eq!(last("stackexchange-redis-sentinel"), NEW);
+    let unreachable = last_target("stackexchange-redis-2-sentinel", |rig| rig.down.push(OLD));
     assert_eq!(unreachable.0, NEW);
 }
 

@@ -10,6 +10,7 @@ use rebound_sim::client::{
 };
 use rebound_sim::results::Cause;
 use rebound_sim::scenario::Plan;
+use rebound_trial::features::oldest_version;
 
 use super::ROW;
 use crate::client_sentences::general_sentence;
@@ -40,7 +41,51 @@ const WAIT: Remedy = Remedy {
     ..ROW
 };
 
+/// The columns that the libraries' options for redirects share. A redirect would bypass a proxy or the
+/// endpoint of a managed service, and Sentinel also covers a crash.
+const REDIRECT_OPTION: Remedy = Remedy {
+    causes: &[
+        ClientNeeds(ClientRemedy::FindPrimary),
+        ClientNeeds(ClientRemedy::FollowRedirects),
+        ClientNeeds(ClientRemedy::ReconnectOnReadonly),
+        Finding(Cause::Error("READONLY")),
+        Finding(Cause::Error("REDIRECT")),
+    ],
+    applies: |at| {
+        let is_direct = at.plan.proxies.is_empty() && at.plan.platform.is_none();
+        let can_redirect = oldest_version(at.plan, at.version).behaviour().capa;
+        is_direct && can_redirect && at.plan.sentinel.is_none()
+    },
+    price: "The clients must be able to reach every node. After a redirect they keep that node's \
+            address, and no longer follow a name.",
+    properties: &[SuitsDeployments, SuitsAnyLibrary],
+    ..ROW
+};
+
 pub(super) const ROWS: &[Remedy] = &[
+    Remedy {
+        name: "valkey-go-redirect",
+        edit: clients("EnableRedirect, as in valkey-go-redirect", |plan, index| {
+            turn_on_redirects(plan, index, "valkey-go")
+        }),
+        sentence: Fixed(
+            "Turn on the client option `Standalone.EnableRedirect`, which valkey-go and rueidis have \
+             since 1.0.67. The library `valkey-go-redirect` models that.",
+        ),
+        ..REDIRECT_OPTION
+    },
+    Remedy {
+        name: "valkey-java-redirect",
+        edit: clients(
+            "RedirectConnectionProvider, as in valkey-java-redirect",
+            |plan, index| turn_on_redirects(plan, index, "valkey-java"),
+        ),
+        sentence: Fixed(
+            "Build the clients with a `RedirectConnectionProvider`, and five attempts within 10s. The \
+             library `valkey-java-redirect` models that.",
+        ),
+        ..REDIRECT_OPTION
+    },
     Remedy {
         name: "reconnect-on-self-redirect",
         // The client has followed the redirect, over a connection that no longer fits the name.
@@ -305,6 +350,19 @@ fn reconnect_on_self_redirect(plan: &Plan, index: usize) -> Vec<SettingEdit> {
 
     let reuses_connection = policy.capa && policy.reach == RedirectConnectionMode::Warm;
     missing([(reuses_connection, "reach", "dial")])
+}
+
+/// Chooses the `-redirect` preset of `library`, if the group has that library and follows no redirect.
+fn turn_on_redirects(plan: &Plan, index: usize, library: &str) -> Vec<SettingEdit> {
+    let policy = &plan.groups[index].policy;
+    let follows = policy.capa && policy.redirect == RedirectAction::Follow;
+    let own = preset_name(plan, index).and_then(preset);
+    let has_library = own.is_some_and(|own| own.name == library);
+    missing([(
+        has_library && !follows,
+        "preset",
+        &format!("{library}-redirect"),
+    )])
 }
 
 fn follow_target(plan: &Plan, index: usize) -> Vec<SettingEdit> {

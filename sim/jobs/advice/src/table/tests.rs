@@ -208,6 +208,8 @@ fn each_change_of_clients_is_valid_and_is_in_place_once_it_is_applied() {
             &*of_cluster("own_address: resend"),
         ),
         ("reconnect-on-self-redirect", "", "warm"),
+        ("valkey-go-redirect", "version: '9.1'", "rueidis"),
+        ("valkey-java-redirect", "version: '9.1'", "valkey-java"),
         ("follow-target", "", "{preset: warm, same_node_only: true}"),
         ("follow-all", "", "{preset: warm, redirect: surface}"),
         ("start-at-primary", "", "warm"),
@@ -259,13 +261,18 @@ fn each_change_of_clients_is_valid_and_is_in_place_once_it_is_applied() {
 }
 
 #[test]
+fn redirects_are_turned_on_only_if_nothing_else_leads_to_the_primary() {
+    for section in ["version: '7.2'", "sentinel: {}"] {
+        let plan = with_client(section, "valkey-go", "{}");
+        assert!(fit("valkey-go-redirect", &plan).is_none(), "{section}");
+    }
+}
+
+#[test]
 fn a_real_library_gets_only_parameters_that_the_scenario_sets() {
     let of_library = |name, policy| overrides(name, &with_client("", policy, "{}"));
     assert_eq!(
-        of_library(
-            "start-at-primary",
-            "{preset: valkey-go-redirect, capa: true}"
-        ),
+        of_library("start-at-primary", "valkey-go-redirect"),
         ["app:start=a"]
     );
     assert_eq!(of_library("ask-for-roles", "valkey-go-redirect"), [""; 0]);

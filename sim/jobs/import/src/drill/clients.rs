@@ -16,7 +16,6 @@ use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, ImportOptions, MAX_CLIENTS};
 use crate::variation::{AssumedSubject, Variation};
 
-const DEFAULT_LIBRARY: &str = "valkey-go";
 pub(crate) const PROMPT_SENTINEL_PRESET: &str = "sentinel-aware";
 const DEFAULT_CLIENTS: u32 = 50;
 
@@ -68,10 +67,6 @@ pub fn groups(
             None => infer_preset(&reported, deployment, mode, notes)?,
         };
         note_limits(preset, notes);
-        // The option can decide whether the clients recover at all. An inferred preset has none.
-        if options.client.is_some() {
-            notes.leading.extend(preset.option_notice());
-        }
 
         let sum = counts.entry(preset.name).or_default();
         *sum = sum.saturating_add(count);
@@ -107,11 +102,13 @@ pub fn groups(
 }
 
 /// A library that follows redirects would bypass a proxy, or the endpoint of a managed service.
-fn default_library(deployment: &ImportedDeployment) -> &'static str {
+fn default_library(deployment: &ImportedDeployment, mode: DeploymentMode) -> &'static str {
     if deployment.proxy.is_some() || deployment.platform.is_some() {
         "go-redis"
+    } else if mode == DeploymentMode::Standalone {
+        "valkey-go-redirect"
     } else {
-        DEFAULT_LIBRARY
+        "valkey-go"
     }
 }
 
@@ -133,7 +130,7 @@ fn infer_preset(
     };
 
     let Some((preset, coverage)) = library.nearest_preset(mode) else {
-        let guess = default_library(deployment);
+        let guess = default_library(deployment, mode);
         if !library.name.is_empty() {
             notes.unknown(uncovered(guess));
         }
@@ -189,7 +186,10 @@ fn prompt_policy(policy: &Value, deployment: &ImportedDeployment) -> Option<Valu
         .flat_map(|list| list.libraries.keys())
         .filter_map(|library| library.nearest_preset(mode));
     // The library is a guess if it is the default one, and no `CLIENT LIST` reports it.
-    let is_default = preset_for(default_library(deployment), mode).ok()?.name == name;
+    let is_default = preset_for(default_library(deployment, mode), mode)
+        .ok()?
+        .name
+        == name;
     if !is_default || reported.any(|(preset, _)| preset.name == name) {
         return None;
     }
@@ -330,6 +330,8 @@ fn preset_for(library: &str, mode: DeploymentMode) -> Result<&'static ClientLibr
     if let Some(named) = preset(library) {
         names.push(named.name);
         names.extend(named.aliases);
+        // Only a standalone client has an option for redirects.
+        names.extend(named.name.strip_suffix("-redirect"));
     }
 
     // A preset for Sentinel or a cluster has the mode in its name. A recipe is a library with
