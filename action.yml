@@ -24,7 +24,7 @@ inputs:
     description: "sweep: the scenario's file; audit: a scenario to search instead of all setups; test: a drill"
     default: ""
   seeds:
-    description: "sweep, compare, audit: the seeds A..B, from A up to but not including B"
+    description: "sweep, compare, audit: the seeds A..B, from A up to but not including B; empty for Rebound's own choice"
     default: ""
   server-version:
     description: "test, sweep: the version to simulate, in quotes because YAML reads 9.0 as a number; empty for the scenario's own choice"
@@ -48,10 +48,10 @@ inputs:
     description: "test: the failures that do not fail the step, as FAILOVER or FAILOVER:CHECK, one per line"
     default: ""
   since:
-    description: "test, sweep: earlier JSON results with which findings are compared, oldest first and one per line"
+    description: "test, sweep: earlier JSON results, oldest first and one per line; only what is new or worse then fails the step"
     default: ""
   exit-zero-on-findings:
-    description: "test, sweep: known to fail only on findings that the last result in since lacks, or all to fail on none"
+    description: "test, sweep: all to fail on no finding, unless since shows that one is new or worse"
     default: ""
   options:
     description: "Further options, one per line and without quotes, such as --env=TOKEN or --start-script=./start.sh"
@@ -186,9 +186,6 @@ runs:
         sweep)
             if [ -z "$SCENARIO" ]; then
                 refuse "The input scenario is missing: a sweep is of a file, such as scenarios/a.json."
-            fi
-            if [ -z "$SEEDS" ]; then
-                refuse "The input seeds is missing: a sweep is over a range, such as 0..1000."
             fi
             ;;
         audit)

@@ -134,7 +134,7 @@ def test_a_test_passes_only_if_jupiter_and_rebound_agree(project):
     assert not cases
 
 
-def test_a_wait_for_the_fault_is_a_warning_or_on_demand_a_failure(project, capsys):
+def test_a_wait_for_the_fault_fails_unless_it_is_unavoidable(project, capsys):
     cases = maven(project, "-Dtest=HarmTest", "-Djacoco.skip")
 
     assert statuses(cases) == {"warns": "passed", "fails": "failure"}

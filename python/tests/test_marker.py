@@ -246,14 +246,14 @@ def test_an_unsupported_platform_skips_except_in_ci(run, pytester, monkeypatch):
 
 
 @pytest.mark.parametrize("options", [["-Werror"], ["-n2"], ["--rebound=dns"]])
-def test_a_wait_for_the_fault_is_a_warning_or_on_demand_a_failure(run, options):
+def test_a_wait_for_the_fault_fails_unless_it_is_unavoidable(run, options):
     source = """
 def wait(rebound):
     rebound.failover("frozen-primary")
     shop.call("GET order")
+@pytest.mark.rebound("standalone")
+def test_must_wait(rebound): wait(rebound)
 @pytest.mark.rebound
-def test_default(rebound): wait(rebound)
-@pytest.mark.rebound(fail_on="client")
 def test_waits(rebound): wait(rebound)
 @pytest.mark.rebound(fail_on="client")
 def test_correct(rebound): shop.survive(rebound, "frozen-primary")
@@ -266,7 +266,7 @@ def test_correct(rebound): shop.survive(rebound, "frozen-primary")
             "*_ test_waits _*",
             "*stuck-client*",
             "*= warnings summary =*",
-            "test_shop.py::test_default",
-            '*test_shop.py:6: ReboundWarning: frozen-primary *stuck-client*fail_on="client"*',
+            "test_shop.py::test_must_wait",
+            "*test_shop.py:6: ReboundWarning: frozen-primary caused harm*",
         ]
     )

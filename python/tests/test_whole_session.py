@@ -7,6 +7,7 @@ import pytest
 SENTINEL = "--rebound=sentinel"
 CRASH = """
 def test_crash(rebound):
+    shop.call("GET order")
     rebound.failover("crash")
     rebound.wait_recovered()
 """
@@ -44,10 +45,12 @@ def test_a_limit_fails_its_test(run, pytester):
             (
                 "def test_late(rebound, request):\n"
                 "    request.addfinalizer(rebound.wait_recovered)\n"
+                "    shop.call('GET order')\n"
                 "    rebound.failover('crash')"
             ),
             "before the failover affected it",
         ),
+        (CRASH.replace('shop.call("GET order")', ""), "sent no data request"),
         (CRASH + "    import os; os._exit(0)", "did not finish"),
         (CRASH + "def test_own(rebound): rebound.send('FAILED', 'bad')", "failed: bad"),
     ],
@@ -65,16 +68,18 @@ import pytest, unittest
 from rebound_valkey import Rebound
 pytestmark = pytest.mark.usefixtures("rebound")
 class Plain(unittest.TestCase):
+    def setUp(self): shop.call("GET order")
     def tearDown(self): Rebound().wait_recovered()
     def test_early(self): Rebound().failover("crash")
     def test_waits(self): Rebound().failover("crash"); Rebound().wait_recovered()
 class Async(unittest.IsolatedAsyncioTestCase):
+    def setUp(self): shop.call("GET order")
     async def asyncTearDown(self): Rebound().wait_recovered()
     async def test_early(self): Rebound().failover("crash")
 """
     result = run(source, SENTINEL)
     result.assert_outcomes(failed=2, passed=1)
-    result.stdout.fnmatch_lines(2 * ["*test_early: crash: not-tested*"] + ["*no data request*"])
+    result.stdout.fnmatch_lines(2 * ["*test_early: crash: not-tested*"])
 
 
 def test_no_test_finds_the_keys_of_another(run):

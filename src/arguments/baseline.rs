@@ -16,10 +16,10 @@ use crate::render::report::ReportDocument;
 /// The baseline options of `sweep`, `test`, `drill` and `merge`.
 #[derive(Args, Clone, Default)]
 pub struct BaselineArguments {
-    /// Label findings as new or known, compared with these JSON results, oldest first
+    /// Fail only for what is new or worse than in these JSON results, oldest first
     #[arg(long, value_name = "FILE")]
     since: Vec<PathBuf>,
-    /// Exit with 0 despite findings; with --since, only if none is new or worse
+    /// Exit with 0 despite findings, unless --since shows that one is new or worse
     #[arg(
         long,
         value_name = "WHICH",
@@ -35,7 +35,7 @@ pub struct BaselineArguments {
 enum ExitZeroOn {
     /// All findings
     All,
-    /// Findings that the latest --since report also has
+    /// Findings that the latest --since report also has, which --since alone excuses too
     Known,
 }
 
@@ -120,10 +120,12 @@ impl BaselineArguments {
     /// Returns the failures despite which the command passes. With a baseline, a new or worse one
     /// never does.
     pub fn tolerance(&self) -> Tolerance {
-        match self.exit_zero_on_findings {
-            None => Tolerance::None,
-            Some(ExitZeroOn::All) if self.since.is_empty() => Tolerance::All,
-            Some(ExitZeroOn::All | ExitZeroOn::Known) => Tolerance::Known,
+        if self.has_earlier_reports() {
+            Tolerance::Known
+        } else if self.exit_zero_on_findings == Some(ExitZeroOn::All) {
+            Tolerance::All
+        } else {
+            Tolerance::None
         }
     }
 }

@@ -49,7 +49,7 @@ fn commands(words: &[String], file: &str, size: &[String]) -> (String, String) {
 
     let file = escape(&shell_path(file));
     let record = format!("{} > {file}", command("--format json"));
-    let compare = command(&format!("--since {file} --exit-zero-on-findings=known"));
+    let compare = command(&format!("--since {file}"));
     (record, compare)
 }
 
@@ -95,9 +95,7 @@ mod tests {
         );
         assert_eq!(
             compare,
-            format!(
-                "{start} --since 'my base.json' --exit-zero-on-findings=known -- sh job.sh --json"
-            )
+            format!("{start} --since 'my base.json' -- sh job.sh --json")
         );
     }
 }

@@ -41,7 +41,7 @@ fn a_sweep_reports_new_findings_and_can_fail_on_those_alone() {
         ("8.0.1", &["one"], 0, "resolved"),
     ] {
         let since: Vec<&str> = since.iter().flat_map(|file| ["--since", file]).collect();
-        let ended = sweep(version, &[&[known], &since[..]].concat());
+        let ended = sweep(version, &since);
         assert_eq!(ended.code, code, "{course}: {}", ended.stderr);
         let line = format!("\n    {course:<11}{FINDING}: ");
         assert!(ended.stdout.contains(&line), "{course}: {}", ended.stdout);

@@ -14,7 +14,7 @@ FACTOR = 5
 BASELINE = "baseline.json"
 # The options of the recipe in docs/how-to/run-in-ci.md.
 RECORD = ("--format", "json")
-COMPARE = ("--since", BASELINE, "--exit-zero-on-findings=known")
+COMPARE = ("--since", BASELINE)
 
 
 @dataclass(frozen=True)

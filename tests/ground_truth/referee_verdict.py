@@ -121,6 +121,13 @@ def list_default_failures(case: Case, truth: Truth) -> list[Claim]:
     return claims
 
 
+def claim_cut_short_delay(case: Case, truth: Truth, limit: float) -> Claim:
+    """On request, no longer run shows whether a client that is still waiting would recover."""
+    is_cut_short = case.is_on_request and truth.is_unfinished
+    is_possible = is_cut_short and bound_delay(truth).high > limit
+    return Claim("a delay that was cut short", is_certain=False, is_possible=is_possible)
+
+
 def list_failures(case: Case, truth: Truth) -> list[Claim]:
     claims = [
         claim_excess("an outage", bound_outage(case, truth), case.max_outage),
@@ -131,9 +138,10 @@ def list_failures(case: Case, truth: Truth) -> list[Claim]:
     if case.has_assertion:
         claims.append(Claim("a failed assertion", truth.runs[0].misled > 0))
 
-    # A client's fault is only harm in a drill and on request.
-    if case.test and not case.is_on_request:
+    # A client's fault is only harm in a drill.
+    if case.test:
         claims.append(claim_excess("a client's delay", bound_delay(truth), MAX_DELAY))
+        claims.append(claim_cut_short_delay(case, truth, MAX_DELAY / 2))
         claims.append(Claim("a resend with an effect", truth.has_repeated_effect))
         if case.deployment == "sentinel":
             claims.append(claim_ignored_switch(truth))
@@ -162,6 +170,7 @@ def list_doubts(case: Case, truth: Truth) -> list[Claim]:
     can_lose = any(run.probe_lost_writes for run in truth.runs)
     return [
         Claim("a limit on an unfinished outage", is_cut_short and case.max_outage is not None),
+        claim_cut_short_delay(case, truth, MAX_OK_DELAY),
         Claim("a probe's loss, where none is allowed", can_lose and case.max_lost_writes == 0),
     ]
 

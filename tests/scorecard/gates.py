@@ -83,7 +83,7 @@ def check(cell: Cell, gate: Gate) -> list[str]:
 
     baseline = gate.checkpoint.with_name("baseline.json")
     baseline.write_text(first.stdout)
-    compared = gate.run(f"--since={baseline}", "--exit-zero-on-findings=known")
+    compared = gate.run(f"--since={baseline}")
     if compared.returncode != 0:
         problems.append(f"its own baseline gives exit code {compared.returncode}")
     return problems

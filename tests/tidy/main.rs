@@ -7,7 +7,6 @@
 
 mod complaint;
 mod cycles;
-mod examples;
 mod features;
 mod fragments;
 mod layers;

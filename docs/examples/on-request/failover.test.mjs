@@ -1,6 +1,5 @@
 // @ts-check
 import assert from "node:assert";
-import { lookup } from "node:dns/promises";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
@@ -15,9 +14,12 @@ async function rebound(t) {
   return send;
 }
 
-test("the name follows the primary", async (t) => {
-  const [send, before] = [await rebound(t), await lookup("db")];
+const countVisit = () => text(connect(6379, "db").end("INCR visits\r\n"));
+
+test("the counter survives", async (t) => {
+  const send = await rebound(t);
+  assert.equal(await countVisit(), ":1\r\n");
   await send("FAILOVER crash");
   await send("WAIT-RECOVERED");
-  assert.notDeepEqual(await lookup("db"), before);
+  assert.equal(await countVisit(), ":2\r\n");
 });

@@ -8,28 +8,34 @@ import (
 	"testing"
 )
 
-func rebound(t *testing.T) func(string) {
-	link, err := net.Dial("tcp", os.Getenv("REBOUND_CONTROL"))
+func dial(t *testing.T, address string) net.Conn {
+	link, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal("needs --on-request: ", err)
 	}
-	send := func(line string) {
-		fmt.Fprintln(link, line)
-		if reply, err := bufio.NewReader(link).ReadString('\n'); reply != "+OK\r\n" {
-			t.Fatal(reply, err)
-		}
+	t.Cleanup(func() { link.Close() })
+	return link
+}
+
+func expect(t *testing.T, link net.Conn, line, expected string) {
+	fmt.Fprintln(link, line)
+	if reply, err := bufio.NewReader(link).ReadString('\n'); reply != expected+"\r\n" {
+		t.Fatal(reply, err)
 	}
+}
+
+func rebound(t *testing.T) func(string) {
+	link := dial(t, os.Getenv("REBOUND_CONTROL"))
+	send := func(line string) { expect(t, link, line, "+OK") }
 	send(fmt.Sprintf("TEST %q", t.Name()))
-	t.Cleanup(func() { defer link.Close(); send("RESET") })
+	t.Cleanup(func() { send("RESET") })
 	return send
 }
 
-func TestNameFollowsPrimary(t *testing.T) {
+func TestCounterSurvives(t *testing.T) {
 	send := rebound(t)
-	before, _ := net.LookupHost("db")
+	expect(t, dial(t, "db:6379"), "INCR visits", ":1")
 	send("FAILOVER crash")
 	send("WAIT-RECOVERED")
-	if after, _ := net.LookupHost("db"); after[0] == before[0] {
-		t.Error("db still leads to", after)
-	}
+	expect(t, dial(t, "db:6379"), "INCR visits", ":2")
 }

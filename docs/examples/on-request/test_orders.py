@@ -3,7 +3,7 @@ import valkey
 from rebound_valkey import Rebound
 
 
-@pytest.mark.rebound("sentinel", fail_on="client", max_outage="10s")
+@pytest.mark.rebound("sentinel", max_outage="10s")
 def test_no_order_is_lost(rebound: Rebound) -> None:
     sentinel = valkey.Sentinel(rebound.sentinels, socket_timeout=1)
     db = sentinel.master_for(rebound.service)

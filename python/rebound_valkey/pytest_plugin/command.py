@@ -24,8 +24,7 @@ SINGLE_OPTIONS = {
 
 def for_test(config: pytest.Config, test: IsolatedTest) -> list[str]:
     """Returns the arguments of `rebound` that simulate one test."""
-    options = [*test.options, "--require-data"] if test.is_marked else []
-    words = _start(config, test.deployment, options)
+    words = _start(config, test.deployment, test.options)
     words += [*_user_options(config), *_configuration(config)]
     if config.pluginmanager.has_plugin("cacheprovider"):
         words.append(PRIVATE_CACHE)

@@ -67,10 +67,8 @@ class SimulationResult:
 
     def harms(self) -> list[tuple[str | None, str]]:
         """Returns the ID of the test and a warning, for each failover that has passed with harm."""
-        return [
-            (warning["test"], warning["message"].replace("--fail-on client", 'fail_on="client"'))
-            for warning in self._document.get("warnings", [])
-        ]
+        warnings = self._document.get("warnings", [])
+        return [(warning["test"], warning["message"]) for warning in warnings]
 
     def headlines(self) -> list[str]:
         """Returns a line for each failover."""

@@ -31,8 +31,8 @@ pub struct KnownFailures<'a> {
     accepted: &'a [AcceptedFailure],
     baseline: &'a BaselineArguments,
     pub(super) earlier: Vec<TestReport>,
-    /// False for `merge`, whose runs are those of its shards.
-    selects_runs: bool,
+    /// True if an option has chosen the number of runs.
+    pub(super) has_own_size: bool,
 }
 
 impl<'a> KnownFailures<'a> {
@@ -45,16 +45,8 @@ impl<'a> KnownFailures<'a> {
             accepted: &accept.accept,
             baseline,
             earlier: baseline.load_tests(deployment)?,
-            selects_runs: true,
+            has_own_size: false,
         })
-    }
-
-    /// Returns the same for `merge`.
-    pub fn of_shards(self) -> Self {
-        KnownFailures {
-            selects_runs: false,
-            ..self
-        }
     }
 
     /// Returns the commands of a baseline, if nothing better remains for the failures of `report`.
@@ -75,9 +67,8 @@ impl<'a> KnownFailures<'a> {
             return None;
         }
 
-        let size = match report.extra_runs().filter(|_| self.selects_runs) {
+        let size = match report.extra_runs().filter(|_| self.has_own_size) {
             None => Vec::new(),
-            Some(0) => vec!["--max-time".to_owned(), "0".to_owned()],
             Some(extra) => vec!["--extra-runs".to_owned(), extra.to_string()],
         };
         Some(offer_baseline(self.baseline, "test-baseline.json", &size))

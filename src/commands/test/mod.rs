@@ -39,8 +39,8 @@ use runner::{TestRunnerArguments, WrappedCommand};
 /// The folder for the scenarios of failures.
 pub const DEFAULT_FOLDER: &str = "rebound-test";
 
-/// The wall time after which no further combination starts, unless the test is a shard.
-const DEFAULT_TIME: std::time::Duration = std::time::Duration::from_secs(60);
+/// The runs of each program beyond the fixed ones. They try each failover at about one more place.
+const DEFAULT_EXTRA_RUNS: u64 = 20;
 
 const LIMITS: &str = "Limits that fail the test, whoever caused the harm";
 
@@ -65,17 +65,14 @@ pub struct Arguments {
     on_request: on_request::OnRequestArguments,
     #[command(flatten)]
     runner: TestRunnerArguments,
-    /// The failovers to run; all means each that fits, except planned-failover and split-brain
-    /// [default: all, without long-outage, client-partition, closed-connection, failback, moved-name,
-    /// replica-loss, frozen-sentinel, slow-server, rolling-restart, all-pods-restart,
-    /// crash-in-migration and scale-out]
+    /// The failovers to run [default: all that fit the deployment]
     #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = selection::parser())]
     failover: Vec<selection::FailoverSelection>,
-    /// Start no further run after this much wall time; 0 leaves the fixed runs, which are the same
-    /// on any machine [default: 1m, the runs of --since, or no limit with --shard]
+    /// Add runs to the fixed ones for this much wall time, instead of a number of them
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<std::time::Duration>,
-    /// Add this many runs to the fixed ones, however long they take
+    /// Add this many runs to the fixed ones [default: 20 for each program, as many as --since had,
+    /// or all with --shard]
     #[arg(long, value_name = "N", conflicts_with_all = ["max_time", "is_on_request"])]
     extra_runs: Option<u64>,
     /// The virtual time in which the program sends each kind of request, or completes its tests
@@ -127,7 +124,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         arguments.drill.clone().unwrap_or(".".into()),
     );
     let outcome = test_options(arguments).and_then(|(mut options, command)| {
-        let known = KnownFailures::load(
+        let mut known = KnownFailures::load(
             &arguments.accept,
             &arguments.since,
             &options.deployment.label(),
@@ -142,14 +139,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             );
         }
 
-        // Other runs could find a "new" failure in an unchanged program.
-        let has_own_size = arguments.max_time.is_some() || arguments.extra_runs.is_some();
-        if !has_own_size
-            && arguments.shard.is_none()
-            && let Some(extra_runs) = known.earlier.last().and_then(TestReport::extra_runs)
-        {
-            options.max_time = None;
-            options.extra_runs = Some(extra_runs);
+        known.has_own_size = arguments.max_time.is_some() || arguments.extra_runs.is_some();
+        if !known.has_own_size && arguments.shard.is_none() {
+            // Other runs than the baseline's could find a "new" failure in an unchanged program.
+            let of_baseline = known.earlier.last().and_then(TestReport::extra_runs);
+            let by_default = DEFAULT_EXTRA_RUNS * options.programs.len() as u64;
+            options.extra_runs = Some(of_baseline.unwrap_or(by_default));
         }
 
         let (report, ended) = progress::test(&options, &known.earlier, out)?
@@ -208,9 +203,6 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
         files::prepare_folder(folder)?;
     }
 
-    // A shard has no time limit by default.
-    let has_own_size = arguments.shard.is_some() || arguments.extra_runs.is_some();
-    let default_time = (!has_own_size).then_some(DEFAULT_TIME);
     let options = TestOptions {
         deployment,
         programs,
@@ -226,7 +218,7 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
         seed: arguments.seed,
         folder: arguments.keep.clone().unwrap_or(DEFAULT_FOLDER.into()),
         threads: arguments.jobs.threads(),
-        max_time: arguments.max_time.or(default_time),
+        max_time: arguments.max_time,
         extra_runs: arguments.extra_runs,
         shard: arguments.shard,
         resume: arguments.resume.clone(),

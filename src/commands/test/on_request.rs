@@ -1,9 +1,7 @@
 //! `rebound test --on-request`: runs a test suite that asks for its own failovers.
 
 use clap::Args;
-use rebound_batch::program_test::{
-    OnRequestReport, OnRequestSettings, TestOptions, test_on_request,
-};
+use rebound_batch::program_test::{OnRequestReport, TestOptions, test_on_request};
 use rebound_sim::results::{Owner, Verdict};
 use rebound_sim::scenario::escape;
 
@@ -21,12 +19,12 @@ pub struct OnRequestArguments {
     /// Run the command once, with only the failovers that it asks for at REBOUND_CONTROL
     #[arg(long = "on-request", conflicts_with_all = ["failover", "max_time", "duration", "resume", "shard", "programs", "accept", "since", "exit_zero_on_findings"])]
     pub is_on_request: bool,
-    /// With --on-request, do not pass a test that sends no data request
-    #[arg(long, requires = "is_on_request")]
+    /// With --transparent, do not pass a named test that asks for no failover. The JUnit engine
+    /// passes this
+    #[arg(long, hide = true, requires = "is_on_request")]
     require_data: bool,
-    /// With --on-request, fail a test whose client is stuck, only waits out the fault, or is otherwise
-    /// at fault, even if its assertions hold [default: only warn]
-    #[arg(long, value_name = "OWNER", value_parser = one_of([Owner::Client], |owner| owner.name().into()), requires = "is_on_request")]
+    /// Has no effect, because a client's mistake always fails its test
+    #[arg(long, hide = true, value_name = "OWNER", value_parser = one_of([Owner::Client], |owner| owner.name().into()), requires = "is_on_request")]
     fail_on: Option<Owner>,
 }
 
@@ -37,11 +35,7 @@ pub fn run(
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    let settings = OnRequestSettings {
-        requires_data: arguments.require_data,
-        fails_on_client: arguments.fail_on == Some(Owner::Client),
-    };
-    let mut report = test_on_request(options, settings)?;
+    let mut report = test_on_request(options)?;
     if let Some(advice) = command.timeout_advice(&report.output) {
         report.program.warnings.insert(advice.to_owned());
     }
@@ -51,7 +45,8 @@ pub fn run(
     let mut own_exit = None;
     if command.relay.is_transparent {
         out.use_standard_error();
-        if report.is_ordinary_run {
+        let expects_failover = arguments.require_data && report.has_named_test;
+        if report.is_ordinary_run && !expects_failover {
             own_exit = command.relay.exit();
         }
     }

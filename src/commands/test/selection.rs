@@ -19,7 +19,7 @@ impl FailoverSelection {
     fn includes(self, kind: FailoverKind) -> bool {
         match self {
             Self::One(selected) => selected == kind,
-            Self::All => kind.is_extended_in(Test),
+            Self::All => true,
         }
     }
 }
@@ -35,7 +35,7 @@ pub fn parser() -> impl TypedValueParser<Value = FailoverSelection> {
     })
 }
 
-/// Returns the selected failovers, in the order of the catalogue.
+/// Returns the selected failovers, by default all that fit, in the order of the catalogue.
 ///
 /// # Errors
 /// If the deployment cannot have a failover that was named, or its servers cannot have any of them.
@@ -61,9 +61,7 @@ pub fn resolve(
         }
     }
 
-    if selections.is_empty() {
-        fitting.retain(|kind| kind.is_default_in(Test));
-    } else {
+    if !selections.is_empty() {
         fitting.retain(|kind| selections.iter().any(|selection| selection.includes(*kind)));
     }
 

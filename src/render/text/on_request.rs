@@ -145,7 +145,7 @@ pub fn warnings(report: &OnRequestReport) -> Vec<String> {
 /// Returns the lines with which `replay` repeats the result of the test that saved its scenario.
 pub fn replayed_result(report: &OnRequestReport) -> String {
     let rows = report.failovers.iter();
-    rows.map(|row| format!("With --fail-on client, {}: {}\n", label(row), outcome(row)))
+    rows.map(|row| format!("The test's result in {}: {}\n", label(row), outcome(row)))
         .collect()
 }
 

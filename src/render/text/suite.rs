@@ -607,7 +607,7 @@ fn coverage_notes(report: &TestReport) -> Vec<String> {
         requests.iter().take(8).join(", ")
     )];
     if runs < possible {
-        notes.push("A longer --max-time covers more.".to_owned());
+        notes.push("A larger --extra-runs covers more.".to_owned());
     }
     if report.depends_on_clock
         && let Some(extra) = report.extra_runs()

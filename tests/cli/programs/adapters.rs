@@ -40,12 +40,11 @@ fn only_a_data_request_of_the_test_itself_meets_the_requirement() {
     for steps in each_in_ci(4, cases) {
         let steps = format!("inline {steps}");
         let parts = ["not tested", "the test sent no data request"];
-        assert_prints("--require-data", &steps, 3, &parts);
-        assert_prints("", &steps, 0, &[]);
+        assert_prints("", &steps, 3, &parts);
     }
 
     let steps = format!("inline {CRASH} 'data GET a'");
-    assert_prints("--require-data", &steps, 0, &[]);
+    assert_prints("", &steps, 0, &[]);
 }
 
 #[test]

@@ -141,9 +141,12 @@ def reads(name, timeout, delay=0):
 
 
 def parallel(*steps):
-    """Prints the reply to each "TEST:COMMAND". Each test has its own connection."""
+    """Prints the reply to each "TEST:COMMAND", or reads at "data". Each test has its own connection."""
     links = {}
     for step in steps:
+        if step == "data":
+            send("GET a")
+            continue
         test, line = step.split(":")
         if test not in links:
             links[test] = socket.create_connection(rebound._control)
@@ -202,6 +205,7 @@ def writes_to_old_primary():
 
 
 def dials_old_primary():
+    send("GET a")
     rebound.failover("crash")
     rebound.wait_recovered()
     assert socket.socket().connect_ex(rebound.nodes[0]) != 0
@@ -235,6 +239,7 @@ def deaf_subscriber():
 
 
 def refused():
+    send("GET a")
     rebound.failover("crash")
     assert socket.socket().connect_ex((rebound.host, rebound.port)) != 0
 

@@ -1,4 +1,4 @@
-//! The failovers that `--failover all` adds.
+//! Long faults, an orderly close and a failback.
 
 use super::advice::lab;
 use super::{assert_in_order, output, report};
@@ -9,22 +9,12 @@ const ADDED: &str = "long-outage, client-partition, closed-connection, failback"
 const PATIENT: &str = "-- python3 -S patient.py read=1 connect=1";
 
 #[test]
-#[ignore = "large: runs the default failovers, and then all of them"]
+#[ignore = "large: runs every failover"]
 fn only_the_long_faults_exhaust_a_programs_retries() {
-    let test = "test --version 9.1 --max-time 0";
+    let test = format!("test --version 9.1 --max-time 0 {PATIENT} retries=15");
+    let all = report(&lab(), &test);
+    assert_eq!(all.get("left_out"), None);
 
-    let released = output(&lab(), &format!("{test} --verbose {PATIENT} retries=15"), 0);
-    assert_in_order(
-        &released,
-        &[&format!(
-            "Not run: rolling-restart, all-pods-restart, {ADDED}, replica-loss, slow-server (pass --failover all)."
-        )],
-    );
-
-    let all = report(
-        &lab(),
-        &format!("{test} --failover all {PATIENT} retries=15"),
-    );
     let rows = all["programs"][0]["failovers"].as_array().unwrap();
     let failed: Vec<_> = rows
         .iter()

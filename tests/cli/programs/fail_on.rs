@@ -1,10 +1,10 @@
-//! `test --on-request --fail-on client`. The program's own clock is the independent truth.
+//! A client's mistake fails a test on request. The program's own clock is the independent truth.
 
 use super::on_request::{assert_prints, command, lab};
 use super::{assert_in_order, output, report};
 use crate::sampling::{each_in_ci, one_in};
 
-const STRICT: &str = "--version 9.1 --fail-on client";
+const MODEL: &str = "--version 9.1";
 
 /// The seconds for which a freeze or a partition lasts.
 const FAULT_LENGTH: u64 = 12;
@@ -16,7 +16,7 @@ fn a_client_fails_if_and_only_if_it_waits_out_the_fault() {
     let cases = itertools::iproduct!(modes, ["frozen-primary", "partition"]);
     for (mode, failover) in each_in_ci(3, one_in(2, cases)) {
         for (timeout, has_waited) in [(0, true), (3, false), (8, false)] {
-            let options = format!("{STRICT} --mode {mode}");
+            let options = format!("{MODEL} --mode {mode}");
             let result = report(
                 &lab,
                 &command(&options, &format!("reads {failover} {timeout}")),
@@ -36,34 +36,37 @@ fn a_wait_that_no_client_could_avoid_passes() {
     let cases = [
         ("--mode standalone", "reads frozen-primary 0"),
         ("--mode sentinel", "reads client-partition 3"),
-        ("--platform azure", "inline 'FAILOVER crash' WAIT-RECOVERED"),
+        (
+            "--platform azure",
+            "inline 'data GET a' 'FAILOVER crash' WAIT-RECOVERED",
+        ),
     ];
     for (options, arguments) in each_in_ci(3, cases) {
-        assert_prints(&format!("--fail-on client {options}"), arguments, 0, &[]);
+        assert_prints(options, arguments, 0, &[]);
     }
 }
 
 #[test]
-fn a_stuck_client_is_a_warning_by_default() {
+fn a_stuck_client_does_not_pass() {
     let cases = [
         ("hangs", 1, "stuck-client"),
         ("deaf_subscriber", 1, "missed 2 of 2 messages"),
         ("dials_old_primary", 3, "dialled only the old primary"),
     ];
     for (arguments, code, why) in each_in_ci(3, cases) {
-        assert_prints("--fail-on client", arguments, code, &[why]);
-
-        let warning = [
-            "warning: in the test,",
-            "With --fail-on client, the test would not pass.",
-        ];
-        assert_prints("", arguments, 0, &warning);
+        assert_prints("", arguments, code, &[why]);
     }
 }
 
 #[test]
+fn the_options_that_ask_for_the_default_are_accepted() {
+    let options = "--fail-on client --require-data";
+    assert_prints(options, "hangs", 1, &["stuck-client"]);
+}
+
+#[test]
 #[ignore = "large: a workflow of six commands, each of which runs a Python client through a failover"]
-fn the_replay_the_scenario_and_a_kept_seed_have_the_setting() {
+fn the_replay_the_scenario_and_a_kept_seed_have_the_same_result() {
     let lab = lab();
     let program = "-- sh job.sh";
     let set_timeout = |seconds| {
@@ -74,14 +77,14 @@ fn the_replay_the_scenario_and_a_kept_seed_have_the_setting() {
     };
 
     set_timeout(0);
-    let result = report(&lab, &format!("test --on-request {STRICT} {program}"));
+    let result = report(&lab, &format!("test --on-request {MODEL} {program}"));
     let file = result["file"].as_str().unwrap();
 
     let replay = lab.shell(result["replay"].as_str().unwrap());
     assert_eq!(replay.code, 1, "{}", replay.stderr);
     assert_in_order(
         &replay.stdout,
-        &["With --fail-on client", "FAILED: stuck-client"],
+        &["The test's result", "FAILED: stuck-client"],
     );
     output(
         &lab,

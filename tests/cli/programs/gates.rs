@@ -7,7 +7,7 @@ use crate::program::Lab;
 
 const TEST: &str = "test --version 9.1 --duration 5s -j 1";
 const APP: &str = "-- python3 -S -B worker.py";
-const KNOWN: &str = "--since old.json --exit-zero-on-findings=known";
+const KNOWN: &str = "--since old.json";
 
 /// Returns a folder with a program that appends to the lists `audit` and `ledger`.
 fn lab(settings: &str) -> Lab {
@@ -97,6 +97,13 @@ fn the_runs_of_a_time_limit_can_be_repeated_and_a_baseline_repeats_its_own() {
     assert_eq!(baseline["programs"][0]["failovers"][0]["runs"], 2);
     let text = output(&lab, &format!("{TEST} --failover restart {KNOWN} {APP}"), 0);
     assert_in_order(&text, &["Tried 2 of 3"]);
+}
+
+#[test]
+fn the_default_runs_do_not_depend_on_the_clock() {
+    let lab = lab("KEYS = list('abcdefgh')");
+    let text = output(&lab, &format!("{TEST} --failover restart {APP}"), 0);
+    assert_in_order(&text, &["Tried 21 of 24 possible runs, and left out"]);
 }
 
 #[test]

@@ -111,7 +111,7 @@ fn a_client_is_followed_until_its_cache_expires() {
 fn only_a_new_failure_fails_a_test_with_a_baseline() {
     let lab = lab("fragile");
     lab.write("old.json", &FRAGILE_CRASH);
-    let known = "--since old.json --exit-zero-on-findings=known --failover";
+    let known = "--since old.json --failover";
     assert_test(
         &lab,
         &format!("{known} crash"),

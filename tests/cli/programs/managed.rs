@@ -97,7 +97,10 @@ fn outages_are_those_of_the_profile_and_of_the_programs_own_clock() {
 fn a_client_that_ignores_readonly_fails_only_where_connections_can_stay_open() {
     let lab = lab();
     let schema = validator(&lab, "test");
-    let elasticache = few_or_more("elasticache --failover planned-readonly", "elasticache");
+    let elasticache = few_or_more(
+        "elasticache --failover planned-readonly",
+        "elasticache --failover planned,planned-readonly,crash,silent-host,frozen-primary,lost-reply",
+    );
 
     for (platform, expected) in [
         ("azure --failover planned", vec![]),

@@ -111,7 +111,9 @@ fn parallel_tests_get_their_own_names_and_cannot_overlap() {
     let both = "parallel 'a:TEST first' 'b:TEST second'";
     let overlapping = passed(
         MODEL,
-        &format!("{both} 'b:FAILOVER crash' 'a:FAILOVER planned' a:RESET b:WAIT-RECOVERED b:RESET"),
+        &format!(
+            "{both} data 'b:FAILOVER crash' 'a:FAILOVER planned' a:RESET b:WAIT-RECOVERED b:RESET"
+        ),
     );
     let refusal = r#"-ERR the test \"first\" overlaps the failovers of \"second\""#;
     assert_in_order(&overlapping["output"].to_string(), &[refusal, refusal]);
@@ -120,7 +122,7 @@ fn parallel_tests_get_their_own_names_and_cannot_overlap() {
     let in_turn = passed(
         MODEL,
         &format!(
-            "{both} 'a:FAILOVER crash' a:WAIT-RECOVERED a:RESET 'b:FAILOVER planned' b:WAIT-RECOVERED"
+            "{both} 'a:FAILOVER crash' a:WAIT-RECOVERED data a:RESET 'b:FAILOVER planned' b:WAIT-RECOVERED data"
         ),
     );
     assert_eq!(column(&in_turn, "/test"), json!(["first", "second"]));
@@ -186,7 +188,7 @@ fn servers_that_do_not_recover_are_an_error_and_no_pass() {
 fn a_test_that_only_waits_has_the_outage_of_the_servers() {
     assert_prints(
         "--max-outage 1s",
-        "inline 'FAILOVER crash' WAIT-RECOVERED",
+        "inline 'data GET a' 'FAILOVER crash' WAIT-RECOVERED",
         1,
         &["crash 2.0s", "the limit is 1s"],
     );
@@ -195,10 +197,10 @@ fn a_test_that_only_waits_has_the_outage_of_the_servers() {
 #[test]
 fn an_outage_that_needs_the_end_of_the_fault_meets_no_limit() {
     assert_prints(
-        "--max-outage 1m",
-        "hangs",
+        "--mode standalone --max-outage 1m",
+        "reads frozen-primary 0",
         3,
-        &[">12.0s", "only after the fault did"],
+        &[">4.0s", "only after the fault did"],
     );
 }
 
@@ -259,7 +261,12 @@ fn only_the_body_of_a_test_meets_the_failover() {
         ),
     ];
     for (lines, code, text) in each_in_ci(2, cases) {
-        assert_prints("", &format!("inline {lines} 'data INCR a'"), code, &[text]);
+        assert_prints(
+            "",
+            &format!("inline 'data GET a' {lines} 'data INCR a'"),
+            code,
+            &[text],
+        );
     }
 }
 

@@ -61,9 +61,7 @@ fn same_harm(lab: &Lab, options: &str, failover: &str) -> Value {
         assert!(difference <= tolerance, "{figure} of {context}");
     }
 
-    // On request, a client's mistake is harm, because only the program's assertions fail it.
-    let result = placed["result"].as_str().unwrap().replace("failed", "harm");
-    assert_eq!(requested["result"], result, "{context}");
+    assert_eq!(requested["result"], placed["result"], "{context}");
 
     let list = |row: &Value, field: &str| row[field].as_array().cloned().unwrap_or_default();
     let mut expected = BTreeSet::new();
@@ -71,7 +69,8 @@ fn same_harm(lab: &Lab, options: &str, failover: &str) -> Value {
         expected.extend(harm["summary"].as_str().map(str::to_owned));
     }
     for failure in list(&placed, "failures") {
-        expected.insert(format!("client: {}", failure["check"].as_str().unwrap()));
+        let checks = list(&requested, "checks");
+        assert!(checks.contains(&failure["check"]), "{context}");
     }
 
     // The other phrases quote figures, which were compared above.

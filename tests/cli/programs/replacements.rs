@@ -79,11 +79,11 @@ while time.monotonic() < end:
 
 #[test]
 #[ignore = "large: runs every failover"]
-fn each_failover_of_all_counts() {
+fn each_failover_counts() {
     let lab = lab();
     lab.write("app.py", GIVES_UP_AT_NEW_ADDRESS);
 
-    let test = format!("{TEST} {MODEL} --failover all --junit all.xml -- python3 -S app.py");
+    let test = format!("{TEST} {MODEL} --junit all.xml -- python3 -S app.py");
     assert_in_order(&output(&lab, &test, 1), &["rolling-restart", "FAILED"]);
     assert!(lab.read("all.xml").contains("<failure"));
 }

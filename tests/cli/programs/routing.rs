@@ -129,8 +129,7 @@ fn a_program_without_replica_reads_skips_their_loss_unless_it_is_named() {
     let lab = lab();
     let reader = "--program 'reader=python3 -S router.py replica=leaves read=1'";
     let writer = "--program 'writer=python3 -S router.py'";
-    let command =
-        format!("test {MODEL} --max-time 0 --duration 5s --failover all {writer} {reader}");
+    let command = format!("test {MODEL} --max-time 0 --duration 5s {writer} {reader}");
     let parts = ["replica-loss skipped ok", "Skipped replica-loss"];
     assert_in_order(&output(&lab, &command, 0), &parts);
 }
@@ -219,7 +218,7 @@ fn a_test_can_request_them_where_the_deployment_allows_it() {
     run(
         "shard-names.yaml",
         "request=moved-name moved=reuses",
-        0,
+        1,
         &["the client came back to `b`"],
     );
     run(
@@ -232,7 +231,7 @@ fn a_test_can_request_them_where_the_deployment_allows_it() {
     run(
         "--mode cluster",
         "request=replica-loss replica=stays",
-        0,
+        1,
         &["read from the replica `b2`"],
     );
     run(
@@ -244,7 +243,7 @@ fn a_test_can_request_them_where_the_deployment_allows_it() {
     run(
         "--mode sentinel",
         "request=frozen-sentinel knows=0",
-        0,
+        1,
         &["asked only sentinel/0"],
     );
     run(
@@ -267,6 +266,19 @@ fn a_pair_that_needs_its_only_replica_is_told_so() {
         1,
         &["no replica to spare"],
     );
+}
+
+#[test]
+fn a_plain_test_and_all_leave_out_no_failover() {
+    for selection in ["", "--failover all"] {
+        // A small shard lists every row, and has only one run.
+        let options = format!("{MODEL} --mode sentinel --shard 1/40 --resume s.json {selection}");
+        let result = report(&lab(), &format!("test --duration 5s {options} {ROUTER}"));
+
+        assert_eq!(result.get("left_out"), None, "{selection}");
+        let rows = result["programs"][0]["failovers"].to_string();
+        assert_in_order(&rows, &["planned-failover", "split-brain", "long-outage"]);
+    }
 }
 
 #[test]

@@ -9,6 +9,8 @@ use crate::sampling::each_in_ci;
 const MOST_LINES_OF_FAILURE: usize = 60;
 
 const TEST: &str = "rebound test --version 9.1 --duration 5s --max-time 0 --resume state.json";
+const SHORT_FAULTS: &str = "--failover planned,slow-hand-over,crash,silent-host,frozen-primary,\
+                            partition,lost-reply,restart,lagging-replica";
 
 /// Returns the exit code, the brief report and the verbose report. Both show the same runs.
 fn reports(options: &str, habits: &str) -> (i32, String, String) {
@@ -20,9 +22,9 @@ fn reports(options: &str, habits: &str) -> (i32, String, String) {
 }
 
 #[test]
-#[ignore = "large: tests a program in the default failovers"]
+#[ignore = "large: tests a program in nine failovers"]
 fn a_pass_has_its_table_and_one_line_on_its_coverage() {
-    let (code, brief, verbose) = reports("", "library=redis-py read=5 connect=5");
+    let (code, brief, verbose) = reports(SHORT_FAULTS, "library=redis-py read=5 connect=5");
     assert_eq!(code, 0, "{brief}");
 
     let paragraphs: Vec<&str> = brief.split("\n\n").collect();
@@ -37,13 +39,13 @@ fn a_pass_has_its_table_and_one_line_on_its_coverage() {
 }
 
 #[test]
-#[ignore = "large: tests several programs in the default failovers"]
+#[ignore = "large: tests several programs in nine failovers"]
 fn a_failure_fits_one_screen_and_names_each_failed_row() {
     let libraries = ["Lettuce", "redis-py", "ioredis", "go-redis", "fred"];
     let habits = ["resend=eof block=1", "retries=2", "keepalive=yes"];
 
     for (library, habits) in each_in_ci(5, iproduct!(libraries, habits)) {
-        let (code, brief, verbose) = reports("", &format!("library={library} {habits}"));
+        let (code, brief, verbose) = reports(SHORT_FAULTS, &format!("library={library} {habits}"));
         assert_eq!(code, 1, "{brief}");
         assert!(brief.lines().count() <= MOST_LINES_OF_FAILURE, "{brief}");
 

@@ -17,15 +17,15 @@ fn lab() -> Lab {
 }
 
 #[test]
-#[ignore = "large: runs every default failover"]
+#[ignore = "large: runs every failover"]
 fn a_correct_client_survives_every_failover_in_every_mode() {
     for (mode, failovers) in one_in(
         4,
         [
-            ("dns", 9),
-            ("standalone", 8),
-            ("sentinel", 9),
-            ("cluster", 10),
+            ("dns", 16),
+            ("standalone", 15),
+            ("sentinel", 19),
+            ("cluster", 21),
         ],
     ) {
         let result = report(
@@ -40,7 +40,7 @@ fn a_correct_client_survives_every_failover_in_every_mode() {
             match row["failover"].as_str().unwrap() {
                 "slow-hand-over" => assert_eq!(runs, 2, "{row}"),
                 // Each write loses its reply, but the reads do not.
-                "lost-reply" => assert!(
+                "lost-reply" | "closed-connection" => assert!(
                     runs >= 3 && Some(runs) < row["placements"].as_u64(),
                     "{row}"
                 ),

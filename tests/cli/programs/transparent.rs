@@ -8,12 +8,13 @@ use crate::sampling::each_in_ci;
 
 const TEST: &str = "rebound test --on-request --version 9.1";
 
-/// The start of a script, with a function that sends a command to the control address.
+/// The start of a script, with functions that send to the control address and read from the servers.
 const PRELUDE: &str = r#"#!/bin/bash
 ask() { exec 3<>/dev/tcp/${REBOUND_CONTROL/://}; echo "$*" >&3; read <&3; }
+get() { exec 4<>/dev/tcp/$REBOUND_HOST/6379; echo GET a >&4; read <&4; }
 "#;
 
-const CRASH: &str = "ask FAILOVER crash; ask WAIT-RECOVERED";
+const CRASH: &str = "ask FAILOVER crash; ask WAIT-RECOVERED; get";
 
 fn lab_with(script: &str) -> Lab {
     let lab = Lab::empty();
@@ -60,6 +61,7 @@ fn a_failover_that_never_happened_does_not_pass() {
         ("ask FAILOVER crsh", "", 3),
         ("ask FAILOVER crash AFTER INCR", "", 1),
         ("ask TEST one; ask FAILED wrong", "", 1),
+        ("ask FAILOVER crash; ask WAIT-RECOVERED", "", 3),
         ("ask TEST one", "--require-data", 3),
         // These never meant to ask for one.
         ("ask TEST one", "", 0),
@@ -165,13 +167,12 @@ fn the_last_message_has_text_and_no_colours() {
 
 #[test]
 fn a_warning_reaches_the_console_of_go() {
-    let lab =
-        lab_with("ask FAILOVER frozen-primary; exec 4<>/dev/tcp/db/6379; echo GET a >&4; read <&4");
+    let lab = lab_with("ask FAILOVER frozen-primary; get");
 
     // Like `go test`, this parent discards the output of a test binary that passes.
     let ended = lab.shell(&format!(
         "install -D suite.sh go-build1/b001/a.test; cp $(command -v bash) go
-         ./go -c '{TEST} --transparent -- go-build1/b001/a.test >/dev/null 2>&1; echo ok $?' 2>&1 | cat"
+         ./go -c '{TEST} --mode standalone --transparent -- go-build1/b001/a.test >/dev/null 2>&1; echo ok $?' 2>&1 | cat"
     ));
 
     let lines: Vec<&str> = ended.stdout.lines().collect();

@@ -77,7 +77,7 @@ test_go() {
 
 test_node_and_cargo() {
     if has_tool node nodejs && has_tool npm npm; then
-        rebound test --on-request --fail-on client -- node --test --test-concurrency=1
+        rebound test --on-request -- node --test --test-concurrency=1
         run_pytest "$root/tests/system/runners" -k "not test_go_"
     fi
 }

@@ -44,7 +44,7 @@ def test_go_has_its_events_and_its_coverage_profile(go_module):
 
     events = map(json.loads, output.splitlines())
     passed = {event.get("Test", event["Package"]) for event in events if event["Action"] == "pass"}
-    assert passed == {"shop/orders", "TestNameFollowsPrimary", "shop/plain", "TestOne"}
+    assert passed == {"shop/orders", "TestCounterSurvives", "shop/plain", "TestOne"}
     assert (go_module / "simulated.out").read_text() == (go_module / "plain.out").read_text()
 
 

@@ -5,7 +5,7 @@ import redis
 from rebound_valkey import Rebound
 
 
-@pytest.mark.rebound("sentinel", fail_on="client")
+@pytest.mark.rebound("sentinel")
 def test_an_order_survives_a_crash(rebound: Rebound) -> None:
     sentinel = redis.Sentinel(rebound.sentinels, socket_timeout=1)
     first_primary = sentinel.discover_master(rebound.service)

@@ -16,17 +16,15 @@ use super::combination::{Combination, RequestKind};
 use super::kept_requests::row_of_requests;
 use super::saved_test::SavedTest;
 use super::trial::arguments_without_hash;
-use super::{
-    FailoverResult, OnRequestSettings, TestDeployment, TestError, TestOptions, test_on_request,
-};
+use super::{FailoverResult, TestDeployment, TestError, TestOptions, test_on_request};
 
 /// The test of one saved failover.
 pub(crate) struct KeptTest {
     options: TestOptions,
     /// The same with a control that lasts as long as the saved run.
     longer: TestOptions,
-    /// Present if the program asks for its own failovers.
-    on_request: Option<OnRequestSettings>,
+    /// True if the program asks for its own failovers.
+    is_on_request: bool,
 }
 
 impl KeptTest {
@@ -37,7 +35,7 @@ impl KeptTest {
             return None;
         }
 
-        let on_request = saved.on_request();
+        let is_on_request = saved == SavedTest::OnRequest;
         let failover = saved.failover();
         let scenario = Arc::clone(plan.without_programs());
         let with_duration = |duration: Duration| TestOptions {
@@ -67,21 +65,21 @@ impl KeptTest {
         };
 
         // The failover must fit the deployment.
-        if on_request.is_none() {
+        if !is_on_request {
             options.deployment.script(failover).ok()?;
         }
         Some(KeptTest {
             options,
             longer,
-            on_request,
+            is_on_request,
         })
     }
 
     /// Places the failover at its saved request. If that is gone, it is placed at each present kind of
     /// request instead, and the saved one is returned too.
     pub fn run(&self) -> Result<(FailoverResult, Option<&str>), TestError> {
-        if let Some(settings) = self.on_request {
-            let report = test_on_request(&self.options, settings)?;
+        if self.is_on_request {
+            let report = test_on_request(&self.options)?;
             return Ok((row_of_requests(&self.options, &report), None));
         }
 
@@ -157,7 +155,7 @@ impl KeptTest {
             let further = KeptTest {
                 options: self.options.further_seed(distance),
                 longer: self.longer.further_seed(distance),
-                on_request: self.on_request,
+                is_on_request: self.is_on_request,
             };
             match further.run() {
                 Ok((row, _)) => row,
@@ -177,12 +175,12 @@ impl KeptTest {
             ..
         } = &self.options;
         let plan = &programs[0].1;
-        if self.on_request.is_some() {
+        if self.is_on_request {
             // `--on-request` takes its command only after `--`.
             let mut options: Vec<String> = plan.overrides.iter().map(ToString::to_string).collect();
             options.extend(plan.program_options_without_hashes().into_iter().skip(1));
             return format!(
-                "rebound test {} --on-request --fail-on client --seed {seed} {} -- {}",
+                "rebound test {} --on-request --seed {seed} {} -- {}",
                 scenario_arguments(&plan.path, &options),
                 deployment.version.options(),
                 plan.program_reports()[0].command,

@@ -17,7 +17,6 @@ mod on_request;
 mod opened_files;
 mod progress;
 mod report;
-mod request_settings;
 mod run_inputs;
 mod saved_test;
 mod since;
@@ -62,7 +61,6 @@ use progress::{LiveTest, TestReporter};
 use rebound_advice::programs::{AUTHENTICATE, ClientProfile, was_last_refused_with};
 use report::TestReplayOptions;
 pub use report::{FailoverResult, TestDiagnosis, TestFinding, TestReport, TestedProgram};
-pub use request_settings::OnRequestSettings;
 pub use run_inputs::{InputDifference, RunInputs, SavedTrace, saved_seed_of};
 pub use since::BaselineFit;
 pub(crate) use state::TestCheckpointState;
@@ -76,7 +74,7 @@ pub struct TestOptions {
     /// The deployment must have a [script](TestDeployment::script) for each, unless its servers
     /// [lack a feature](TestDeployment::lacks_feature_for).
     pub failovers: Vec<FailoverKind>,
-    /// The failovers that only `all` has selected. A program that one cannot meet skips it.
+    /// The failovers that the user has not named. A program that one cannot meet skips it.
     pub optional: Vec<FailoverKind>,
     pub limits: HarmLimits,
     pub seed: u64,

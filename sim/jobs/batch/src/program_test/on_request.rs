@@ -26,11 +26,10 @@ use serde::Serialize;
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{
-    BlindSpot, DiscoveryMode, OnRequestSettings, RunInputs, SavedTrace, TestOptions, blind_spots,
-};
-use crate::Error;
+use super::saved_test::SavedTest;
+use super::{BlindSpot, DiscoveryMode, RunInputs, SavedTrace, TestOptions, blind_spots};
 use crate::run_spec::RunSpec;
+use crate::{Error, saved_seed};
 use rebound_advice::programs::{ClientProfile, program_remedies, recipe_symptom};
 
 /// With one second to settle, this is the longest run that a scenario can have.
@@ -58,9 +57,6 @@ pub struct OnRequestReport {
     #[serde(rename = "trace_hash")]
     #[schemars(with = "String")]
     pub trace: SavedTrace,
-    /// True with `--fail-on client`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub fails_on_client: bool,
     pub program: ProgramReport,
     /// The lines that the program printed.
     pub output: Vec<String>,
@@ -80,6 +76,9 @@ pub struct OnRequestReport {
     /// True if the command asked for no failover, and its exit code tells the whole result.
     #[serde(skip)]
     pub is_ordinary_run: bool,
+    /// True if the command sent `TEST`.
+    #[serde(skip)]
+    pub has_named_test: bool,
     pub scenario: Value,
     /// The file in which `replay` expects the scenario.
     pub file: String,
@@ -162,53 +161,39 @@ fn judge_failovers(
     (rows, profile.excerpts(&failed))
 }
 
-/// Returns a warning for each row that passes with harm. `strict` has the same rows under
-/// `--fail-on client`.
-fn warnings(
-    rows: &[RequestResult],
-    strict: &[RequestResult],
-    settings: OnRequestSettings,
-) -> Vec<RequestWarning> {
-    let mut warnings = Vec::new();
-    for (row, strict) in rows.iter().zip(strict) {
-        // A user who has chosen what fails needs no warning about a client that has recovered.
-        let has_recovered = row
-            .figures
-            .as_ref()
-            .is_some_and(|figures| figures.outage().ends());
-        if row.result != TrialResult::Harm || (settings.fails_on_client && has_recovered) {
-            continue;
-        }
-
-        let mut message = format!("{} caused harm: {}.", row.failover, row.harms.join("; "));
-        if strict.result > TrialResult::Harm {
-            message += " With --fail-on client, the test would not pass.";
-        }
-        warnings.push(RequestWarning {
-            test: row.test.clone(),
-            message,
-        });
+/// Returns a warning for a row that passes although its outage did not end by itself.
+fn warning_about(row: &RequestResult) -> Option<RequestWarning> {
+    let figures = row.figures.as_ref();
+    let has_recovered = figures.is_some_and(|figures| figures.outage().ends());
+    if row.result != TrialResult::Harm || has_recovered {
+        return None;
     }
-    warnings
+
+    Some(RequestWarning {
+        test: row.test.clone(),
+        message: format!("{} caused harm: {}.", row.failover, row.harms.join("; ")),
+    })
 }
 
 /// Executes the first program once. The caller renders the report's `explanation`.
 ///
 /// # Errors
 /// If the program or a real server cannot continue.
-pub fn test_on_request(
-    options: &TestOptions,
-    settings: OnRequestSettings,
-) -> Result<OnRequestReport, Error> {
-    let settings = settings.or_saved_in(&options.deployment.plan);
-
+pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> {
     let mut scenario = options.deployment.control();
     scenario.enable_on_request();
     // The program's duration is unknown, so the run may last as long as a scenario allows.
     scenario.set_phase(RunPhase::FaultsUntil, LONGEST_LOAD);
     scenario.set_phase(RunPhase::LoadUntil, LONGEST_LOAD);
     scenario.set_phase(RunPhase::SettleWithin, Duration::secs(1));
-    settings.save(&mut scenario, options);
+
+    // `replay` and `check` judge the saved scenario by the same rules.
+    let symptom = SavedTest::OnRequest.symptom();
+    let shown = format!("a result of rebound {symptom}");
+    saved_seed::write(scenario.document_mut(), options.seed, &symptom, shown);
+    if options.limits.is_given() {
+        scenario.set_saved_limits(options.limits);
+    }
     let scenario = scenario.into_document();
 
     let name = format!(
@@ -217,27 +202,23 @@ pub fn test_on_request(
     );
     let file = options.folder.join(name).to_string_lossy().into_owned();
     let case = options.case(0, &scenario, &file)?.recorded()?;
-    judge_run(&case, settings, options.limits)
+    judge_run(&case, options.limits)
 }
 
-/// Judges a recorded run as the test did that saved its scenario, if that had `--fail-on client`.
+/// Judges a recorded run as `test --on-request` did, if that saved its scenario.
 ///
 /// # Errors
 /// If the model panics.
 pub fn judge_saved_run(case: &RunSpec) -> Result<Option<OnRequestReport>, Error> {
-    let Some(settings) = OnRequestSettings::saved_in(&case.plan) else {
+    if SavedTest::read(&case.plan) != Some(SavedTest::OnRequest) {
         return Ok(None);
-    };
+    }
     let limits = HarmLimits::default().or_saved_in(&case.plan);
-    judge_run(case, settings, limits).map(Some)
+    judge_run(case, limits).map(Some)
 }
 
 /// Judges the recording of a run on request. Its passes start no process.
-fn judge_run(
-    case: &RunSpec,
-    settings: OnRequestSettings,
-    limits: HarmLimits,
-) -> Result<OnRequestReport, Error> {
+fn judge_run(case: &RunSpec, limits: HarmLimits) -> Result<OnRequestReport, Error> {
     let plan = &case.plan;
     let observed = ObservedRun::of(plan).expect("the run has been recorded");
     let log = observed
@@ -273,14 +254,11 @@ fn judge_run(
             .collect(),
         bounces: tally.bounces,
         dials: tally.dials,
-        requires_data: settings.requires_data,
     };
 
     let mode = DiscoveryMode::of(plan.without_programs());
-    let policy = settings.policy(limits);
+    let policy = TrialPolicy::on_request(limits);
     let (failovers, recipes) = judge_failovers(&controlled, &policy, mode);
-    let strict_policy = TrialPolicy::on_request_failing_client(limits);
-    let strict = controlled.results(&strict_policy, &|_, _| Vec::new());
     let remarks = controlled.remarks(&policy);
     let is_ordinary_run = controlled.is_ordinary(&remarks);
 
@@ -306,13 +284,13 @@ fn judge_run(
         real_servers: case.version.binaries().is_some(),
         needs_real_servers,
         seed: run.report.seed,
-        fails_on_client: settings.fails_on_client,
         program,
         output: log.output.clone(),
         attachments: log.attachments.clone(),
         explanation: String::new(),
         is_ordinary_run,
-        warnings: warnings(&failovers, &strict, settings),
+        has_named_test: log.tests.iter().any(|test| test.name.is_some()),
+        warnings: failovers.iter().filter_map(warning_about).collect(),
         failovers,
         remarks,
         recipes,

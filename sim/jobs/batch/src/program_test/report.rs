@@ -55,7 +55,7 @@ pub struct TestReport {
     /// The failovers that the deployment can have, but that were not selected.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<FailoverKind>,
-    /// The number of runs of `--max-time 0`. Releases up to `28c4946` did not write it.
+    /// The number of runs of `--extra-runs 0`. Releases up to `28c4946` did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fixed_runs: Option<u64>,
     /// The model version of the latest result of `--since`, if it is another one.
@@ -85,8 +85,8 @@ pub struct TestedProgram {
     pub final_requests: Vec<String>,
     /// One entry for each failover that was not skipped.
     pub failovers: Vec<FailoverResult>,
-    /// The failovers that did not run: `replica-loss` of `--failover all` if it reads from no
-    /// replica, and `moved-name` if the servers lack host names.
+    /// The failovers that did not run: `replica-loss` if it was not named and the program reads
+    /// from no replica, and `moved-name` if the servers lack host names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub skipped: Vec<FailoverKind>,
     /// The kinds of request that take an element from a queue, or may do so in a script. The traffic

@@ -5,22 +5,18 @@ use rebound_stored::migrations::reproducer;
 use rebound_trial::catalogue::FailoverKind;
 use serde::Deserialize;
 
-use super::OnRequestSettings;
 use crate::saved_seed;
 
 // Saved scenarios have these words. They resemble options, but do not follow the command line.
 const TEST: &str = "test";
-const ON_REQUEST: &str = "--on-request --fail-on client";
-const REQUIRE_DATA: &str = " --require-data";
+const ON_REQUEST: &str = "--on-request";
 
 /// The kind of test that `check` repeats for a saved scenario.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum SavedTest {
     Failover(FailoverKind),
-    /// The program asks for its own failovers, and a client's mistake fails its test.
-    OnRequest {
-        requires_data: bool,
-    },
+    /// The program asks for its own failovers.
+    OnRequest,
 }
 
 impl SavedTest {
@@ -30,7 +26,7 @@ impl SavedTest {
         let test = SavedTest::parse(symptom, &plan.name)?;
         let fits_scenario = match test {
             SavedTest::Failover(_) => true,
-            SavedTest::OnRequest { .. } => plan.is_on_request,
+            SavedTest::OnRequest => plan.is_on_request,
         };
         fits_scenario.then_some(test)
     }
@@ -39,9 +35,8 @@ impl SavedTest {
         let symptom = reproducer::with_failover(symptom, scenario_name);
         let rest = symptom.strip_prefix(TEST)?.strip_prefix(' ')?;
 
-        if let Some(options) = rest.strip_prefix(ON_REQUEST) {
-            let requires_data = options == REQUIRE_DATA;
-            return Some(SavedTest::OnRequest { requires_data });
+        if rest.starts_with(ON_REQUEST) {
+            return Some(SavedTest::OnRequest);
         }
         let failover = FailoverKind::deserialize(serde_json::Value::from(rest)).ok()?;
         Some(SavedTest::Failover(failover))
@@ -51,27 +46,14 @@ impl SavedTest {
     pub(crate) fn symptom(self) -> String {
         match self {
             SavedTest::Failover(failover) => format!("{TEST} {}", failover.name()),
-            SavedTest::OnRequest { requires_data } => {
-                let data = if requires_data { REQUIRE_DATA } else { "" };
-                format!("{TEST} {ON_REQUEST}{data}")
-            }
+            SavedTest::OnRequest => format!("{TEST} {ON_REQUEST}"),
         }
     }
 
     pub fn failover(self) -> FailoverKind {
         match self {
             SavedTest::Failover(failover) => failover,
-            SavedTest::OnRequest { .. } => FailoverKind::Drill,
-        }
-    }
-
-    pub(crate) fn on_request(self) -> Option<OnRequestSettings> {
-        match self {
-            SavedTest::Failover(_) => None,
-            SavedTest::OnRequest { requires_data } => Some(OnRequestSettings {
-                requires_data,
-                fails_on_client: true,
-            }),
+            SavedTest::OnRequest => FailoverKind::Drill,
         }
     }
 }
@@ -82,18 +64,17 @@ mod tests {
 
     #[test]
     fn the_stored_forms_are_those_of_the_releases() {
-        let on_request = |requires_data| SavedTest::OnRequest { requires_data };
         for (symptom, test) in [
             ("test crash", SavedTest::Failover(FailoverKind::Crash)),
-            ("test --on-request --fail-on client", on_request(false)),
-            (
-                "test --on-request --fail-on client --require-data",
-                on_request(true),
-            ),
+            ("test --on-request", SavedTest::OnRequest),
         ] {
             assert_eq!(test.symptom(), symptom);
             assert_eq!(SavedTest::parse(symptom, "renamed"), Some(test));
         }
+
+        let with_options = "test --on-request --fail-on client --require-data";
+        let parsed = SavedTest::parse(with_options, "renamed");
+        assert_eq!(parsed, Some(SavedTest::OnRequest));
     }
 
     #[test]

@@ -47,8 +47,7 @@ impl<'a> RemedySearch<'a> {
     pub fn new(rehearsal: &'a Rehearsal<'a>, table: &'a [DrillOutcome]) -> Self {
         let drills = FailoverKind::all_of(TrialCommand::Drill)
             .filter(|drill| {
-                drill.is_default_in(TrialCommand::Drill)
-                    || table.iter().any(|row| row.failover == *drill)
+                drill.tests_every_fix() || table.iter().any(|row| row.failover == *drill)
             })
             .collect_vec();
         let runs = AdviceRuns::new(rehearsal, table);

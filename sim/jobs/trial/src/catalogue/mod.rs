@@ -116,7 +116,8 @@ impl FailoverKind {
     /// Returns the selections of `command` that run it.
     pub(crate) fn offer_in(self, command: TrialCommand) -> FailoverOffer {
         match command {
-            TrialCommand::Test => self.properties().in_test,
+            TrialCommand::Test if self.properties().is_in_test => FailoverOffer::Default,
+            TrialCommand::Test => FailoverOffer::Absent,
             TrialCommand::Drill => self.properties().in_drill,
         }
     }
@@ -127,9 +128,9 @@ impl FailoverKind {
             .filter(move |kind| kind.offer_in(command) != FailoverOffer::Absent)
     }
 
-    /// Returns whether `test` runs it by default, or `drill` tests every fix with it.
-    pub fn is_default_in(self, command: TrialCommand) -> bool {
-        self.offer_in(command) == FailoverOffer::Default
+    /// Returns whether `drill` tests every fix with it.
+    pub fn tests_every_fix(self) -> bool {
+        self.properties().in_drill == FailoverOffer::Default
     }
 
     /// Returns whether `--failover all` or `--drill all` runs it. The others run only by name.

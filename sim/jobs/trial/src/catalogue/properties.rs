@@ -8,7 +8,8 @@ use rebound_scenario::scenario::programs::requests::RequestStage;
 pub struct FailoverProperties {
     /// The fault, as the subject of a sentence.
     pub subject: &'static str,
-    pub in_test: FailoverOffer,
+    /// True if `test` runs it in each deployment that it fits.
+    pub is_in_test: bool,
     pub in_drill: FailoverOffer,
     /// True if a reader could take its name for another fault, so that tables must describe it.
     pub is_ambiguous: bool,
@@ -61,9 +62,9 @@ pub enum FailoverOffer {
     Absent,
     /// Only its name selects it.
     ByName,
-    /// `--failover all` or `--drill all` runs it.
+    /// `--drill all` runs it.
     Extended,
-    /// A plain `test` runs it. `drill` tests each fix with it, even if it is not selected.
+    /// `drill` also tests each fix with it, even if it is not selected.
     Default,
 }
 

@@ -56,7 +56,7 @@ impl FailoverKind {
 /// The properties that a row does not state.
 const USUAL: FailoverProperties = FailoverProperties {
     subject: "A failover",
-    in_test: FailoverOffer::Absent,
+    is_in_test: false,
     in_drill: FailoverOffer::Absent,
     is_ambiguous: false,
     is_on_request: true,
@@ -85,7 +85,7 @@ const USUAL: FailoverProperties = FailoverProperties {
 
 const PLANNED: FailoverProperties = FailoverProperties {
     subject: "A planned failover",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     is_ambiguous: true,
     on_services: ServiceOffer::All,
     is_hand_over: true,
@@ -94,7 +94,7 @@ const PLANNED: FailoverProperties = FailoverProperties {
 
 const PLANNED_FAILOVER: FailoverProperties = FailoverProperties {
     subject: "A planned failover",
-    in_test: FailoverOffer::ByName,
+    is_in_test: true,
     in_drill: FailoverOffer::Default,
     is_ambiguous: true,
     on_services: ServiceOffer::All,
@@ -106,7 +106,7 @@ const PLANNED_FAILOVER: FailoverProperties = FailoverProperties {
 
 const PLANNED_READONLY: FailoverProperties = FailoverProperties {
     subject: "Maintenance that keeps connections open",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     in_drill: FailoverOffer::Default,
     is_ambiguous: true,
     on_services: ServiceOffer::KeepingConnections,
@@ -124,7 +124,7 @@ const PLANNED_ONLINE: FailoverProperties = FailoverProperties {
 
 const SLOW_HAND_OVER: FailoverProperties = FailoverProperties {
     subject: "A slow hand-over",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     // The write pause holds the connections that are in use when a hand-over begins, so only a
     // newcomer meets the two replicas (Valkey issue 821).
     precedes_program: true,
@@ -134,7 +134,7 @@ const SLOW_HAND_OVER: FailoverProperties = FailoverProperties {
 
 const CRASH: FailoverProperties = FailoverProperties {
     subject: "A crash of the primary",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     in_drill: FailoverOffer::Default,
     on_services: ServiceOffer::All,
     stages: &[AfterReply, BeforeReply, BeforeExecution],
@@ -144,7 +144,7 @@ const CRASH: FailoverProperties = FailoverProperties {
 
 const SILENT_HOST: FailoverProperties = FailoverProperties {
     subject: "Losing the primary's host",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     in_drill: FailoverOffer::Default,
     on_services: ServiceOffer::All,
     stops: StoppedProcesses::Host,
@@ -153,7 +153,7 @@ const SILENT_HOST: FailoverProperties = FailoverProperties {
 
 const SILENT_HOST_AND_SENTINEL: FailoverProperties = FailoverProperties {
     subject: "Losing the hosts of the primary and a Sentinel",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     stops: StoppedProcesses::Host,
     strikes_sentinel: true,
     ..USUAL
@@ -161,14 +161,14 @@ const SILENT_HOST_AND_SENTINEL: FailoverProperties = FailoverProperties {
 
 const FROZEN_PRIMARY: FailoverProperties = FailoverProperties {
     subject: "A frozen primary",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     on_services: ServiceOffer::All,
     ..USUAL
 };
 
 const PARTITION: FailoverProperties = FailoverProperties {
     subject: "A primary that no host reaches",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     is_ambiguous: true,
     // No source says what an endpoint does with a primary that returns.
     on_services: ServiceOffer::Clusters,
@@ -177,8 +177,7 @@ const PARTITION: FailoverProperties = FailoverProperties {
 
 const SPLIT_BRAIN: FailoverProperties = FailoverProperties {
     subject: "A primary that is cut off",
-    // Few libraries leave a primary that still answers, so the usual remedy is on the servers.
-    in_test: FailoverOffer::ByName,
+    is_in_test: true,
     in_drill: FailoverOffer::Default,
     is_ambiguous: true,
     on_services: ServiceOffer::Clusters,
@@ -188,7 +187,7 @@ const SPLIT_BRAIN: FailoverProperties = FailoverProperties {
 
 const LOST_REPLY: FailoverProperties = FailoverProperties {
     subject: "A lost reply",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     on_services: ServiceOffer::All,
     stages: &[BeforeReply],
     drops_reply: true,
@@ -197,14 +196,14 @@ const LOST_REPLY: FailoverProperties = FailoverProperties {
 
 const RESTART: FailoverProperties = FailoverProperties {
     subject: "A restart of the primary",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     stops: StoppedProcesses::PrimaryBriefly,
     ..USUAL
 };
 
 const SLOT_MIGRATION: FailoverProperties = FailoverProperties {
     subject: "A slot migration",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     is_ambiguous: true,
     on_services: ServiceOffer::All,
     moves_slot: true,
@@ -213,7 +212,7 @@ const SLOT_MIGRATION: FailoverProperties = FailoverProperties {
 
 const RETIRED_NODE: FailoverProperties = FailoverProperties {
     subject: "Retiring a primary",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     on_services: ServiceOffer::All,
     stops: StoppedProcesses::OneForGood,
     ..USUAL
@@ -221,7 +220,7 @@ const RETIRED_NODE: FailoverProperties = FailoverProperties {
 
 const ROLLING_RESTART: FailoverProperties = FailoverProperties {
     subject: "A rolling restart",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     in_drill: FailoverOffer::Default,
     is_on_request: false,
     stops: StoppedProcesses::EachInTurn,
@@ -241,7 +240,7 @@ const ROLLING_UPGRADE: FailoverProperties = FailoverProperties {
 
 const ALL_PODS_RESTART: FailoverProperties = FailoverProperties {
     subject: "A restart of all servers",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     in_drill: FailoverOffer::Default,
     is_on_request: false,
     stops: StoppedProcesses::All,
@@ -265,7 +264,7 @@ const QUICK_RESTART: FailoverProperties = FailoverProperties {
 
 const LAGGING_REPLICA: FailoverProperties = FailoverProperties {
     subject: "A crash while replication lags",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     // No setting of the servers prevents this loss.
     in_drill: FailoverOffer::ByName,
     loses_writes_on_purpose: true,
@@ -277,14 +276,14 @@ const LAGGING_REPLICA: FailoverProperties = FailoverProperties {
 
 const LONG_OUTAGE: FailoverProperties = FailoverProperties {
     subject: "A late replacement of the primary",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     stops: StoppedProcesses::OneForGood,
     ..USUAL
 };
 
 const CLIENT_PARTITION: FailoverProperties = FailoverProperties {
     subject: "Cutting off the clients",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     in_drill: FailoverOffer::Extended,
     on_services: ServiceOffer::All,
     imposed_outage: LONG_FAULT,
@@ -293,7 +292,7 @@ const CLIENT_PARTITION: FailoverProperties = FailoverProperties {
 
 const CLOSED_CONNECTION: FailoverProperties = FailoverProperties {
     subject: "A closed connection",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     on_services: ServiceOffer::All,
     stages: &[BeforeReply],
     drops_reply: true,
@@ -302,7 +301,7 @@ const CLOSED_CONNECTION: FailoverProperties = FailoverProperties {
 
 const FAILBACK: FailoverProperties = FailoverProperties {
     subject: "A failover with a failback",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     in_drill: FailoverOffer::Extended,
     on_services: ServiceOffer::Clusters,
     stops: StoppedProcesses::Primary,
@@ -314,7 +313,7 @@ const FAILBACK: FailoverProperties = FailoverProperties {
 
 const MOVED_NAME: FailoverProperties = FailoverProperties {
     subject: "A host name that moves",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     on_services: ServiceOffer::NamedClusters,
     addressing: NodeAddressing::ShardNames,
     ..USUAL
@@ -322,7 +321,7 @@ const MOVED_NAME: FailoverProperties = FailoverProperties {
 
 const REPLICA_LOSS: FailoverProperties = FailoverProperties {
     subject: "Losing a replica's host",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     on_services: ServiceOffer::All,
     start: FailoverStart::AtReplicaRequest,
     stops: StoppedProcesses::OneForGood,
@@ -331,7 +330,7 @@ const REPLICA_LOSS: FailoverProperties = FailoverProperties {
 
 const FROZEN_SENTINEL: FailoverProperties = FailoverProperties {
     subject: "A crash while a Sentinel is frozen",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     stops: StoppedProcesses::OneForGood,
     strikes_sentinel: true,
     ..USUAL
@@ -339,7 +338,7 @@ const FROZEN_SENTINEL: FailoverProperties = FailoverProperties {
 
 const SLOW_SERVER: FailoverProperties = FailoverProperties {
     subject: "A stall of the primary",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     on_services: ServiceOffer::All,
     is_brief_stall: true,
     ..USUAL
@@ -355,7 +354,7 @@ const LOST_MAJORITY: FailoverProperties = FailoverProperties {
 
 const DRILL: FailoverProperties = FailoverProperties {
     subject: "The scenario's own timeline",
-    in_test: FailoverOffer::Default,
+    is_in_test: true,
     is_ambiguous: true,
     is_on_request: false,
     on_services: ServiceOffer::All,
@@ -365,7 +364,7 @@ const DRILL: FailoverProperties = FailoverProperties {
 
 const CRASH_IN_MIGRATION: FailoverProperties = FailoverProperties {
     subject: "A crash during a slot migration",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     is_on_request: false,
     on_services: ServiceOffer::All,
     stops: StoppedProcesses::OneForGood,
@@ -376,7 +375,7 @@ const CRASH_IN_MIGRATION: FailoverProperties = FailoverProperties {
 
 const SCALE_OUT: FailoverProperties = FailoverProperties {
     subject: "A slot migration to a new node",
-    in_test: FailoverOffer::Extended,
+    is_in_test: true,
     is_ambiguous: true,
     is_on_request: false,
     on_services: ServiceOffer::All,

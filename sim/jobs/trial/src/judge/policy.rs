@@ -79,20 +79,9 @@ impl TrialPolicy {
         }
     }
 
-    /// With `--on-request`, the program's own assertions decide whether its clients are correct.
-    pub fn on_request(limits: HarmLimits) -> TrialPolicy {
-        TrialPolicy {
-            client_fault: Harm,
-            unknown_owner: Harm,
-            undecided_check: Harm,
-            unshown_recovery: Harm,
-            ..TrialPolicy::test(limits)
-        }
-    }
-
-    /// With `--fail-on client`, a test's client is judged as in `test`. Only its assertions can tell
+    /// With `--on-request`, a test's client is judged as in `test`. Only its assertions can tell
     /// what a check could not, such as whether a repeated write was a resend.
-    pub fn on_request_failing_client(limits: HarmLimits) -> TrialPolicy {
+    pub fn on_request(limits: HarmLimits) -> TrialPolicy {
         TrialPolicy {
             undecided_check: Harm,
             ..TrialPolicy::test(limits)
@@ -215,7 +204,7 @@ fn severity_of_session(problem: &SessionProblem) -> TrialResult {
         NotRepaired { .. } => Inconclusive,
         NoFailover => NotTested,
 
-        // A test may be about DNS alone, and may have expected a refusal.
-        NoDataRequest | Refusal(_) => TrialResult::Ok,
+        // A test may have expected it.
+        Refusal(_) => TrialResult::Ok,
     }
 }

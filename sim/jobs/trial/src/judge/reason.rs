@@ -155,7 +155,6 @@ pub enum SessionProblem {
         why: String,
     },
     NoFailover,
-    NoDataRequest,
     /// A control command got this error.
     Refusal(String),
 }

@@ -345,10 +345,6 @@ fn describe_session(problem: &SessionProblem) -> String {
         SessionProblem::NoFailover => {
             "The command started no failover. It must send FAILOVER to REBOUND_CONTROL.".into()
         }
-        SessionProblem::NoDataRequest => {
-            "The command sent no data request, so the figures are those of the servers alone."
-                .into()
-        }
         SessionProblem::Refusal(why) => format!("A request was refused: {why}."),
     }
 }

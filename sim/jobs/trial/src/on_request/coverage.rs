@@ -55,7 +55,7 @@ impl FailoverPeriod<'_> {
             Some(Err(why)) => return Some(TrialMiss::Incomplete(why.clone())),
             Some(Ok(())) => {}
         }
-        if self.session.requires_data && !self.requests_since(Time::ZERO).any(uses_data) {
+        if !self.requests_since(Time::ZERO).any(uses_data) {
             return Some(TrialMiss::NoDataRequest);
         }
         if self.uses_only_other_shards() {

@@ -32,8 +32,6 @@ pub struct ControlledRun<'a> {
     /// The program's attempts to connect to nodes.
     pub dials: Vec<(Time, NodeId)>,
     pub bounces: Vec<(Time, u64)>,
-    /// True if a test without data requests has not met its failover.
-    pub requires_data: bool,
 }
 
 impl ControlledRun<'_> {

@@ -11,11 +11,9 @@ impl ControlledRun<'_> {
             return false;
         }
 
-        // With `--require-data`, each named test is meant to meet a failover.
-        let has_failover_test = self.log.tests.iter().any(|test| {
-            let has_asked = !test.failovers.is_empty() || test.unfired.is_some();
-            has_asked || (self.requires_data && test.name.is_some())
-        });
+        let mut tests = self.log.tests.iter();
+        let has_failover_test =
+            tests.any(|test| !test.failovers.is_empty() || test.unfired.is_some());
 
         // The exit code would hide any other problem, such as a command that had to be stopped.
         let has_other_problem = remarks.iter().any(|remark| {

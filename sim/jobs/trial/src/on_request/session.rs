@@ -107,9 +107,6 @@ impl ControlledRun<'_> {
     fn omissions(&self) -> Vec<SessionProblem> {
         let mut problems = Vec::new();
 
-        if self.requests.is_empty() {
-            problems.push(SessionProblem::NoDataRequest);
-        }
         for refusal in &self.log.refusals {
             problems.push(SessionProblem::Refusal(refusal.clone()));
         }

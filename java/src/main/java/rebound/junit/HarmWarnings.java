@@ -22,8 +22,7 @@ final class HarmWarnings {
 
     void collect(SimulatedDescriptor test, String report) {
         for (String line : report.lines().filter(text -> text.startsWith(PREFIX)).toList()) {
-            String warning = line.substring(PREFIX.length())
-                    .replace("--fail-on client", "failOn = \"client\"");
+            String warning = line.substring(PREFIX.length());
             events.reportingEntryPublished(test, ReportEntry.from("warning", warning));
             lines.add("[WARNING] Rebound: in " + test.method().getClassName() + "." + warning);
         }

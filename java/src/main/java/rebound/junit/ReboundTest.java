@@ -31,10 +31,7 @@ public @interface ReboundTest {
     /** The seed of the run. */
     long seed() default 1;
 
-    /**
-     * With {@code "client"}, a client that is stuck or otherwise at fault fails the test, as with
-     * {@code --fail-on}. By default its harm is only a warning.
-     */
+    /** Has no effect, because a client that is stuck or otherwise at fault always fails. */
     String failOn() default "";
 
     /** The longest acceptable outage, such as {@code "10s"}. By default there is no limit. */

@@ -132,9 +132,6 @@ final class Simulation {
         if (!settings.platform().isEmpty()) {
             command.add("--platform=" + settings.platform());
         }
-        if (!settings.failOn().isEmpty()) {
-            command.add("--fail-on=" + settings.failOn());
-        }
         if (!settings.maxOutage().isEmpty()) {
             command.add("--max-outage=" + settings.maxOutage());
         }

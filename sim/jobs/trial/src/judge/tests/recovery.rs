@@ -1,4 +1,4 @@
-//! The results of a test on request, by default and with `--fail-on client`.
+//! The results of a test on request.
 
 use super::*;
 
@@ -14,34 +14,31 @@ fn wait_to_the_end(facts: &mut TrialFacts, seconds: u64) {
 }
 
 #[rustfmt::skip]
-const ROWS: &[(&str, FactEdit, [TrialResult; 2])] = &[
-    ("a timeout within the patience", |facts| wait(facts, 9, 0), [Ok, Ok]),
-    ("a slow client", |facts| wait(facts, 11, 0), [Harm, Failed]),
-    ("a fault that nobody could avoid", |facts| wait_for_fault(facts, 0), [Harm, Harm]),
-    ("a request just before the fault's end", |facts| wait_for_fault(facts, 2_000), [Harm, Harm]),
-    ("a timeout that may have been due", |facts| wait_for_fault(facts, 5_000), [Harm, Inconclusive]),
-    ("a wait for the fault's end", |facts| wait_for_fault(facts, 5_001), [Harm, Failed]),
-    ("a test that ends at a timeout", |facts| wait_to_the_end(facts, 5), [Harm, Harm]),
-    ("a test that ends in a long wait", |facts| wait_to_the_end(facts, 6), [Harm, Inconclusive]),
-    ("dials of the old primary", |facts| facts.hidden_outages.push(HiddenOutage::DialsOldPrimary), [Harm, Inconclusive]),
-    ("a client's finding", |facts| find(facts, Cause::EffectAgain, Owner::Client), [Harm, Failed]),
-    ("a redirect loop", |facts| find(facts, Cause::HandOver, Owner::Servers), [Harm, Harm]),
-    ("an undecided check", |facts| find(facts, Cause::IdenticalRequests, Owner::Unknown), [Harm, Harm]),
+const ROWS: &[(&str, FactEdit, TrialResult)] = &[
+    ("a timeout within the patience", |facts| wait(facts, 9, 0), Ok),
+    ("a slow client", |facts| wait(facts, 11, 0), Failed),
+    ("a fault that nobody could avoid", |facts| wait_for_fault(facts, 0), Harm),
+    ("a request just before the fault's end", |facts| wait_for_fault(facts, 2_000), Harm),
+    ("a timeout that may have been due", |facts| wait_for_fault(facts, 5_000), Inconclusive),
+    ("a wait for the fault's end", |facts| wait_for_fault(facts, 5_001), Failed),
+    ("a test that ends at a timeout", |facts| wait_to_the_end(facts, 5), Harm),
+    ("a test that ends in a long wait", |facts| wait_to_the_end(facts, 6), Inconclusive),
+    ("dials of the old primary", |facts| facts.hidden_outages.push(HiddenOutage::DialsOldPrimary), Inconclusive),
+    ("a client's finding", |facts| find(facts, Cause::EffectAgain, Owner::Client), Failed),
+    ("a redirect loop", |facts| find(facts, Cause::HandOver, Owner::Servers), Harm),
+    ("an undecided check", |facts| find(facts, Cause::IdenticalRequests, Owner::Unknown), Harm),
 ];
 
 #[test]
-fn a_client_fails_its_test_only_on_demand() {
-    let policies = [
-        TrialPolicy::on_request(HarmLimits::default()),
-        TrialPolicy::on_request_failing_client(HarmLimits::default()),
-    ];
+fn a_client_that_may_be_stuck_does_not_pass_its_test() {
+    let policy = TrialPolicy::on_request(HarmLimits::default());
 
     for (name, edit, expected) in ROWS {
         let mut facts = facts_with(*edit);
         facts.program = ProgramOutcome::TestEnded { failure: None };
         facts.patience = Some(Duration::secs(10));
 
-        let found = policies.map(|policy| judge(&facts, &policy).result());
+        let found = judge(&facts, &policy).result();
         assert_eq!(&found, expected, "{name}");
     }
 }

@@ -9,7 +9,7 @@ import org.springframework.boot.test.context.SpringBootTest;
 import rebound.junit.Rebound;
 import rebound.junit.ReboundTest;
 
-@ReboundTest(mode = SENTINEL, failOn = "client")
+@ReboundTest(mode = SENTINEL)
 @SpringBootTest({
     "spring.data.redis.sentinel.master=${REBOUND_SERVICE}",
     "spring.data.redis.sentinel.nodes=${REBOUND_SENTINELS}"
