@@ -8,6 +8,7 @@ use rebound_sim::scenario;
 
 const FAILOVER: &str = r#"{
     "name": "failover",
+    "version": "8.0.0-rc1",
     "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
     "clients": [{"name": "app", "count": 1, "library": "warm"}],
     "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER"]}}}]

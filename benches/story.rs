@@ -10,6 +10,8 @@ use rebound_view::{RunState, Story, StoryFilter};
 
 const FAILOVER: &str = r#"{
     "name": "failover",
+    "version": "8.0.0-rc1",
+    "phases": {"load_until": "8s"},
     "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
     "clients": [{"name": "app", "count": 20, "library": "warm"}],
     "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER"]}}}]

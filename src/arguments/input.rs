@@ -15,7 +15,7 @@ use crate::arguments::stored::{find_scenario, warn_if_other_model};
 use crate::arguments::{session, stdin};
 use crate::exit::Failure;
 use crate::render::report::run::RunPageData;
-use crate::render::report::{ReportDocument, ReportPageKind, SweepPageNotes, SweepWithFix};
+use crate::render::report::{ReportDocument, ReportPageKind, SweepWithFix};
 
 /// The size limit of a scenario. A larger text is not parsed to see whether it resembles one.
 const MAX_SCENARIO_BYTES: usize = 16 << 20;
@@ -54,7 +54,7 @@ pub fn read_input(path: &Path, expected: &str) -> Result<ReportInput, Failure> {
     let found = if is_checkpoint(path) {
         ReportInput::Document(match inspect(path, &find_scenario)? {
             ReportFromCheckpoints::Sweep(sweep) => {
-                ReportDocument::Sweep(Box::new(sweep.report), Box::default())
+                ReportDocument::Sweep(Box::new(sweep.report), None)
             }
             ReportFromCheckpoints::Comparison(report) => ReportDocument::Compare(report),
             ReportFromCheckpoints::Test(report) => ReportDocument::Test(report),
@@ -252,11 +252,7 @@ fn parse(text: &str, kind: ReportPageKind) -> Result<ReportDocument, String> {
             // The flattened form would lose the position of an error.
             let report = deserialize(text, kind)?;
             let whole: SweepWithFix = deserialize(text, kind)?;
-            let notes = SweepPageNotes {
-                warning: None,
-                fix: whole.fix,
-            };
-            ReportDocument::Sweep(Box::new(report), Box::new(notes))
+            ReportDocument::Sweep(Box::new(report), whole.fix.map(Box::new))
         }
         ReportPageKind::Compare => ReportDocument::Compare(Box::new(deserialize(text, kind)?)),
         ReportPageKind::Test => ReportDocument::Test(Box::new(deserialize(text, kind)?)),

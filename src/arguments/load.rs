@@ -40,15 +40,7 @@ pub fn load(
 pub fn load_plan(scenario: &Path, overrides: &OverrideArguments) -> Result<Arc<Plan>, Failure> {
     let plan = ScenarioSource::resolve_scenario(scenario)?.load();
     let plan = plan.map_err(|errors| report_all(errors.iter().map(ToString::to_string)))?;
-    warn_of_empty_sections(&plan);
     overrides.apply(&plan).map(Arc::new)
-}
-
-/// Warns of each section that is empty, and so leaves a feature off.
-pub fn warn_of_empty_sections(plan: &Plan) {
-    for warning in plan.empty_section_warnings() {
-        print_warning(&warning);
-    }
 }
 
 /// Prints all `messages` but the last, and returns the last as the failure that ends the program.

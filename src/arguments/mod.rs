@@ -25,7 +25,6 @@ pub mod spellings;
 pub mod stdin;
 pub mod stored;
 mod trace;
-mod url_passwords;
 mod variables;
 mod window;
 
@@ -35,7 +34,6 @@ pub use jobs::JobsArgument;
 pub use load::{
     SCENARIO_DIRECTORY, ScenarioSource, advise_init, check_model_can_run, check_runnable, load,
     load_plan, reject_configuration, report_all, version_named, versions_named,
-    warn_of_empty_sections,
 };
 pub use overrides::{OverrideArguments, check_modelled};
 pub use owners::FailOnArgument;
@@ -44,4 +42,5 @@ pub use run::{RunArguments, SeededRunArguments, VersionAndSetArguments};
 pub use seeds::{SeedArguments, SeedRange, parse_seed_range, parse_shard};
 pub use servers::{ModelOrServerArguments, RealServerArguments};
 pub use trace::TraceHashArgument;
+pub use variables::register_secrets_of_child;
 pub use window::{TimeWindowArguments, parse_wall_time};

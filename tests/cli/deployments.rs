@@ -20,7 +20,7 @@ pub fn primary_crash(changes: &Value) -> String {
     without_null_sections(scenario).to_string()
 }
 
-/// Removes the sections that a test has turned off with `null`, which would get a warning.
+/// Removes the sections that a test has turned off with `null`, which would be an error.
 pub fn without_null_sections(mut scenario: Value) -> Value {
     let sections = scenario.as_object_mut().expect("an object");
     sections.retain(|_, section| !section.is_null());
@@ -321,28 +321,5 @@ fn a_client_with_a_stale_slot_map_never_recovers_from_a_lost_host() {
     assert!(
         text.contains("never recovered") && text.contains("old slot map"),
         "{text}"
-    );
-}
-
-#[test]
-fn writes_that_the_default_save_points_would_keep_get_a_warning() {
-    let pace = json!({"closed": {"workers": 1, "think": "4ms"}});
-    let lab = lab(&json!({
-        "sentinel": null,
-        "nodes": [{"name": "a"}],
-        "clients": [{"name": "app", "workload": {"mix": {"set": 1}, "commands": 11_000, "pace": pace}}],
-        "timeline": [{"at": "65s", "do": {"crash": {"node": "a", "restart_after": "1s"}}}],
-        "phases": {"faults_until": "67s", "load_until": "68s"},
-    }));
-    let ended = lab.run(&["run", "s.json", "--no-advice"]);
-    assert!(
-        ended.code == 1 && ended.stdout.contains("no periodic snapshots"),
-        "{}",
-        ended.stdout
-    );
-    assert_eq!(
-        lab.run(&["run", "s.json", "--set", "save=3600 1 300 100 60 10000"])
-            .code,
-        0
     );
 }

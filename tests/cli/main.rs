@@ -28,6 +28,8 @@ mod histories;
 mod hostile;
 mod init;
 mod inputs;
+#[cfg(unix)]
+mod interruptions;
 mod kept_harm;
 mod library;
 mod listed;
@@ -37,6 +39,7 @@ mod manual;
 mod mistakes;
 mod mutants;
 mod names;
+mod omitted_fields;
 mod outputs;
 mod overwriting;
 mod presets;
@@ -50,6 +53,7 @@ mod reports;
 mod resharding;
 mod retests;
 mod rows;
+mod samples;
 #[path = "../sampling/mod.rs"]
 mod sampling;
 mod serve;

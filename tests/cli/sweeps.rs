@@ -340,6 +340,7 @@ fn text_and_page_name_the_worst_seeds() {
     let lab = Lab::empty();
     let scenario = serde_json::json!({
         "name": "lossy",
+        "version": "8.0.0-rc1",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         "clients": [{"name": "app", "count": 2}],
         "phases": {"faults_until": "2s", "load_until": "3s"},
@@ -386,11 +387,6 @@ fn text_and_page_name_the_worst_seeds() {
         "{text}"
     );
     let explained = format!("Seed {worst} (owner: ");
-    let parts = [
-        "names no version",
-        &explained,
-        "Longest outage per client",
-        "<dt>digest",
-    ];
+    let parts = [&explained, "Longest outage per client", "<dt>digest"];
     assert!(parts.map(|part| page.find(part).expect(part)).is_sorted());
 }

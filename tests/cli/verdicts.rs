@@ -285,11 +285,6 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
             ["never asks the Sentinels", "\"lettuce-sentinel\""],
         ),
         (
-            case("coordinated-on-8.1"),
-            ["Sentinels ran as 9.0", "\"version\""],
-        ),
-        (case("no-version"), ["release candidate", "Set \"version\""]),
-        (
             case("orphaned-replicas"),
             ["7.2.4 is simulated as 7.2.7", "rebound versions"],
         ),
@@ -314,7 +309,6 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
     ] {
         let text = lab.run(arguments).stdout;
         assert_says(&text, usize::MAX, &["8.0.7 is simulated as 8.0.9"]);
-        assert!(!text.contains("names no version"), "{text}");
     }
     for version in each_in_ci(2, ["8.1.3", "7.2", "8.0.0-rc1", "merged"]) {
         let text = lab.run(&["run", FILE, "--version", version]).stdout;
@@ -550,6 +544,21 @@ fn a_sentinel_that_names_a_replica_to_the_end_is_flagged() {
             "{run}"
         );
     }
+}
+
+#[test]
+fn a_run_is_inconclusive_under_the_versions_whose_defect_the_model_lacks() {
+    let lab = Lab::empty();
+    let (code, run) = lab.json(&["run", "dual-channel-aof-gap"]);
+    assert_eq!(code, 3, "{run}");
+    assert_eq!(run["findings"][0]["cause"], "missing-defect");
+
+    let (code, run) = lab.json(&["run", "dual-channel-aof-gap", "--version", "9.0"]);
+    assert_eq!(code, 0, "{run}");
+
+    // The scenario's own expectation says that the model finds nothing.
+    let (code, checked) = lab.json(&["check", "dual-channel-aof-gap"]);
+    assert_eq!(code, 0, "{checked}");
 }
 
 #[test]

@@ -34,6 +34,7 @@ use crate::output::{Output, print_message, print_warning};
 use crate::progress;
 use crate::render::ci::CiReport;
 use crate::render::report::{ReportDocument, check_heading, page};
+use crate::render::text::format::detection_limit;
 use crate::render::text::{programs, retest};
 
 /// Arguments of `rebound check`.
@@ -43,9 +44,9 @@ pub struct Arguments {
     /// Scenario files, built-in names or folders
     #[arg(value_name = "SCENARIO")]
     paths: Vec<PathBuf>,
-    /// Number of seeds to test each expectation with
-    #[arg(long, value_name = "N", default_value_t = RegressionCheckOptions::SEEDS_PER_SCENARIO, value_parser = clap::value_parser!(u64).range(1..))]
-    seeds_per_scenario: u64,
+    /// Number of seeds to test each expectation with [default: 20 to 1000, by a budget of work]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    seeds_per_scenario: Option<u64>,
     /// The folder with the scenarios and regressions.json [default: scenarios, and the seeds
     /// that were kept in rebound-test]
     #[arg(long, value_name = "DIR")]
@@ -146,7 +147,10 @@ fn options_for(
 
     Ok(RegressionCheckOptions {
         folder: folder.to_owned(),
-        seeds_per_scenario: arguments.seeds_per_scenario,
+        seeds_per_scenario: arguments
+            .seeds_per_scenario
+            .unwrap_or(RegressionCheckOptions::SEEDS_PER_SCENARIO),
+        uses_sample_budget: arguments.seeds_per_scenario.is_none(),
         threads: arguments.jobs.threads(),
         keep: arguments.keep,
         subject: CheckSubject {
@@ -295,6 +299,8 @@ fn check_and_print(
             .figures
             .extend(limits.map(|text| ("limits", text)));
     }
+    let limit = report.smallest_clean_sample.and_then(detection_limit);
+    ci_report.figures.extend(limit.map(|text| ("limits", text)));
     let next = report
         .next
         .iter()
@@ -371,16 +377,10 @@ fn why_nothing_ran(arguments: &Arguments, mode: CheckMode, report: &CheckReport)
     )
 }
 
-/// Warns of the limits that programs have met, of empty sections, and of seeds of `--seed` that were
-/// not kept.
+/// Warns of the limits that programs have met, and of seeds of `--seed` that were not kept.
 fn print_warnings(arguments: &Arguments, checks: &RegressionCheckResults) {
     let tasks = || checks.items.iter().map(|(task, _)| task);
-    let warnings = tasks().flat_map(|task| {
-        let of_programs = programs::warnings(&task.plan.program_reports());
-        of_programs
-            .into_iter()
-            .chain(task.plan.empty_section_warnings())
-    });
+    let warnings = tasks().flat_map(|task| programs::warnings(&task.plan.program_reports()));
     for warning in warnings.unique() {
         print_warning(&warning);
     }

@@ -15,7 +15,7 @@ use rebound_conform::stories::LiveAndModelEvents;
 use rebound_conform::virtual_time::{
     DistributionComparison, GroupSequentialTest, MetricComparisonRow,
 };
-use rebound_sim::scenario::{Plan, validate_document};
+use rebound_sim::scenario::{Plan, spell_out, validate_document};
 use rebound_sim::valkey::Behaviour;
 use serde_json::Value;
 
@@ -66,10 +66,10 @@ impl VirtualTimeCompareOptions<'_> {
     /// Generates the scenario of `seed`, and compares each of its servers with each behaviour.
     fn random_scenario(&self, seed: u64, results: &mut ConformResults) -> Result<(), Failure> {
         let scenario = rebound_generate::hosted(seed);
-        if let Some(folder) = &self.arguments.out {
-            writer::write_scenario(&folder.join(name(seed)), &scenario)?;
-        }
         let plan = plan(&scenario, seed)?;
+        if let Some(folder) = &self.arguments.out {
+            writer::write_scenario(&folder.join(name(seed)), &plan.spelled_out(plan.version))?;
+        }
 
         for server in self.servers_of(seed) {
             let mut compared = Vec::new();
@@ -224,6 +224,7 @@ fn save(
     table: &str,
 ) -> Result<(), Failure> {
     let path = folder.join(format!("{stem}.json"));
+    spell_out(&mut smallest.scenario);
     writer::write_scenario(&path, &smallest.scenario)?;
     let log = format!("{table}{}", smallest.stories);
     writer::write_report(&folder.join(format!("{stem}.txt")), &log)?;

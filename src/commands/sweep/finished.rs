@@ -21,10 +21,10 @@ use crate::arguments::baseline::BaselineArguments;
 use crate::exit::{Exit, Failure, idle_programs};
 use crate::output::Output;
 use crate::render::ci::CiReport;
-use crate::render::report::{ReportDocument, SweepPageNotes, SweepWithFix};
+use crate::render::report::{ReportDocument, SweepWithFix};
 use crate::render::text::baseline::describe_harm_change;
 use crate::render::text::format::{is_inconclusive, model_notice, scenario_file};
-use crate::render::text::summary::warnings::{SimulatedVersions, default_version};
+use crate::render::text::summary::warnings::SimulatedVersions;
 
 /// A sweep's result, with its inputs.
 pub struct FinishedSweep<'a> {
@@ -165,11 +165,7 @@ impl<'a> FinishedSweep<'a> {
 
     /// Returns the contents of the sweep's page.
     pub fn document(&self, fix: Option<FindingFix>) -> ReportDocument {
-        let warning = self
-            .plan
-            .and_then(|plan| default_version(plan, self.versions()));
-        let notes = SweepPageNotes { warning, fix };
-        ReportDocument::Sweep(Box::new(self.report.clone()), Box::new(notes))
+        ReportDocument::Sweep(Box::new(self.report.clone()), fix.map(Box::new))
     }
 
     /// Prints the result, and adds its cases to `ci_report`.

@@ -14,8 +14,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use rebound_batch::SweepOptions;
 use rebound_batch::check::FileLocation;
+use rebound_batch::sample::SampleBudget;
+use rebound_batch::{Seeds, SweepOptions};
 use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::{Plan, ScenarioError};
 use rebound_sim::valkey::Behaviour;
@@ -32,9 +33,11 @@ use crate::progress;
 use crate::render::ci::{CiAssertionKind, CiCase, CiReport, SourceLocation};
 use swarm::SwarmArguments;
 
+/// The fewest seeds of a default sample.
+const MIN_SEEDS: u64 = 100;
+
 /// Arguments of `rebound sweep`.
 #[derive(Args)]
-#[command(mut_arg("seeds", |seeds| seeds.required(false).default_value("0..100")))]
 pub struct Arguments {
     /// A scenario file, or the name of a built-in scenario.
     /// Leave it out for a program that starts its own servers, such as a test suite
@@ -88,9 +91,9 @@ fn sweep_and_print(
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    // With `--shard`, `part_of` is the whole range, of which `seeds` is one part.
-    let (seeds, part_of) = arguments.seeds.resolve()?;
     let (plan, version) = load(arguments, ci_report)?;
+    // With `--shard`, `part_of` is the whole range, of which `seeds` is one part.
+    let (seeds, part_of) = arguments.seeds.resolve(|| default_seeds(&plan, version))?;
     let earlier = arguments.baseline.load(&plan.name)?;
     let options = SweepOptions {
         plan,
@@ -129,6 +132,10 @@ fn sweep_and_print(
     Ok(finished.exit(&arguments.baseline))
 }
 
+fn default_seeds(plan: &Arc<Plan>, version: &'static Behaviour) -> Seeds {
+    SampleBudget::new(1, MIN_SEEDS).seeds([(plan, version)])
+}
+
 /// Loads the scenario and the behaviour. An invalid scenario also becomes a CI case with its
 /// location.
 fn load(
@@ -148,7 +155,6 @@ fn load(
     let locate =
         |error: ScenarioError| broken((&FileLocation::of_error(&error)).into(), error.to_string());
     let plan = (source.load()).map_err(|errors| report_all(errors.into_iter().map(locate)))?;
-    crate::arguments::warn_of_empty_sections(&plan);
 
     let plan = arguments.version.overrides.apply(&plan)?;
     let version = version.unwrap_or(plan.version);

@@ -1,5 +1,6 @@
 //! The results that can be rendered as an HTML page.
 
+use rebound_advice::report::FindingFix;
 use rebound_batch::audit::AuditReport;
 use rebound_batch::check::CheckReport;
 use rebound_batch::compare::CompareReport;
@@ -7,7 +8,6 @@ use rebound_batch::program_test::TestReport;
 use rebound_sim::results::{MODEL, RunReport, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
 
-use super::SweepPageNotes;
 use super::run::{RunPageData, SideBySideRuns};
 
 /// A result that can be rendered as a page.
@@ -15,7 +15,7 @@ pub enum ReportDocument {
     Run(Box<RunPageData>),
     /// Runs of one scenario and seed under several behaviours.
     SideBySide(Box<SideBySideRuns>),
-    Sweep(Box<SweepReport>, Box<SweepPageNotes>),
+    Sweep(Box<SweepReport>, Option<Box<FindingFix>>),
     Compare(Box<CompareReport>),
     Check(Box<CheckReport>),
     Audit(Box<AuditReport>),

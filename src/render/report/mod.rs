@@ -29,7 +29,7 @@ use crate::render::text::format::model_notice;
 pub use check::check_heading;
 pub use document::{ReportDocument, ReportPageKind};
 use metadata::ReportIndexColumns;
-pub use sweep::{SweepPageNotes, SweepWithFix};
+pub use sweep::SweepWithFix;
 
 /// Runs `case` and returns its document, with a diagram of the whole run.
 ///
@@ -49,7 +49,7 @@ pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String
     let page = match document {
         ReportDocument::Run(report) => run::page(report, followed),
         ReportDocument::SideBySide(runs) => run::side_by_side_page(runs),
-        ReportDocument::Sweep(report, notes) => sweep::page(report, notes, followed),
+        ReportDocument::Sweep(report, fix) => sweep::page(report, fix.as_deref(), followed),
         ReportDocument::Compare(report) => compare::page(report),
         ReportDocument::Test(report) => suite::page(report),
         ReportDocument::Audit(report) => audit::page(report),

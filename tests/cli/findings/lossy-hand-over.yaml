@@ -7,3 +7,4 @@ clients:
   - {name: jobs, count: 4, library: valkey-go-redirect}
 timeline:
   - {at: 3s, do: {command: {node: p, run: [FAILOVER TO r1 6379 TIMEOUT 5000]}}}
+phases: {faults_until: 5s, load_until: 8s}

@@ -8,3 +8,4 @@ timeline:
   - {at: 900ms, do: {clog: {from: bus, to: a@bus, lasts: 2s}}}
   - {at: 1s, do: {command: {node: b, run: [CLUSTER SETSLOT 13907 NODE b]}}}
   - {at: 1s, do: {command: {node: c, run: [CLUSTER SETSLOT 13907 NODE b]}}}
+phases: {faults_until: 5s, load_until: 8s}

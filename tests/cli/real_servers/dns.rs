@@ -62,7 +62,7 @@ fn sentinel_promotes_a_replica_that_has_moved_and_the_client_follows() {
 fn a_sentinel_without_resolve_hostnames_cannot_promote_a_named_replica() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     let mut scenario = with_sentinel(&json!([{"at": "1s", "do": {"crash": {"node": "a"}}}]));
-    scenario["dns"] = Value::Null;
+    scenario.as_object_mut().unwrap().remove("dns");
     scenario["nodes"][1]["server_config"] = json!({"replica-announce-ip": "replica.example"});
     for resolves in [false, true] {
         scenario["sentinel"]["server_config"] = json!({"sentinel resolve-hostnames": resolves});

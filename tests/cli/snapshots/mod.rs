@@ -13,7 +13,7 @@ use crate::program::Lab;
 use crate::sampling::each_in_ci;
 
 /// One client, which bounces during a slow hand-over.
-const SMALL: &str = r#"{"name": "small", "network": {"latency": "10ms"},
+const SMALL: &str = r#"{"name": "small", "version": "8.0.0-rc1", "network": {"latency": "10ms"},
     "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
     "clients": [{"name": "app", "library": "warm", "workload": {"mix": {"get": 1}}}],
     "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TO new 6379"]}}},

@@ -53,7 +53,6 @@ struct OwnVersions {
 #[derive(Deserialize)]
 struct OwnVersion {
     process: String,
-    source: String,
 }
 
 #[derive(Deserialize)]
@@ -205,8 +204,7 @@ fn names_own_versions(case: &Case, own: Option<&OwnVersions>) -> Judgement {
     }
 
     let processes = own.iter().flat_map(|own| &own.processes);
-    let named = processes.filter(|own| own.source != "sentinel-default");
-    let named: Vec<&str> = named.map(|own| &*own.process).collect();
+    let named: Vec<&str> = processes.map(|own| &*own.process).collect();
     if named.is_empty() && expected.is_empty() {
         return Judgement::Undecided;
     }

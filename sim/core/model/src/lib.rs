@@ -18,7 +18,8 @@
 //!         {"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TO new 6379"]}}},
 //!         {"when": {"node": "old", "failover_state": "failover-in-progress"},
 //!          "do": {"clog": {"from": "old", "to": "new", "lasts": "200ms"}}}
-//!     ]
+//!     ],
+//!     "phases": {"load_until": "8s"}
 //! }"#;
 //! let plan = Arc::new(parse(scenario, "slow-handover.json")?);
 //!

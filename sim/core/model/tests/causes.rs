@@ -36,6 +36,7 @@ fn cluster() -> Value {
         "version": "8.0.1",
         "cluster": {},
         "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}, {"name": "a2", "replica_of": "a"}],
+        "phases": {"load_until": "8s"},
     })
 }
 

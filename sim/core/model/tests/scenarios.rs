@@ -14,7 +14,7 @@ use std::thread;
 
 use rebound_sim::ScenarioRunner;
 use rebound_sim::client::{ClientEvent, CommandOutcome};
-use rebound_sim::results::{CheckId, RunReport, Verdict};
+use rebound_sim::results::{Cause, CheckId, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict, Plan, load, parse};
 use rebound_sim::trace::{Event, NoTrace, Record};
 
@@ -161,8 +161,14 @@ fn run_twice(plan: &Arc<Plan>, expectation: &Expectation, version: &'static Beha
     assert_eq!(Some(&last), reports.last(), "{}", plan.name);
     for (seed, first) in SEEDS.zip(&reports) {
         let run = format!("{} under {}, seed {seed}", plan.name, version.name);
-        assert_ne!(first.verdict, Verdict::Inconclusive, "{run}");
+        let lacks_defect = first.count_findings(Cause::MissingDefect) > 0;
+        assert_eq!(
+            first.verdict == Verdict::Inconclusive,
+            lacks_defect,
+            "{run}"
+        );
         match expectation.verdict {
+            ExpectedVerdict::Clean if lacks_defect => {}
             ExpectedVerdict::Clean => assert_eq!(first.verdict, Verdict::Clean, "{run}"),
             ExpectedVerdict::Flagged => assert_eq!(first.verdict, Verdict::Flagged, "{run}"),
             ExpectedVerdict::Share { .. } => {}
@@ -557,7 +563,7 @@ fn slots_that_stay_in_their_shard_or_are_moved_on_are_no_undone_migration() {
         ),
     ] {
         let text = format!(
-            r#"{{"name": "moved", "cluster": {{}},
+            r#"{{"name": "moved", "cluster": {{}}, "phases": {{"load_until": "8s"}},
             "nodes": [{{"name": "a"}}, {{"name": "b"}}, {{"name": "c"}}, {{"name": "b2", "replica_of": "b"}}],
             "timeline": [
                 {{"at": "1s", "do": {{"command": {{"node": "a", "run": ["CLUSTER MIGRATESLOTS SLOTSRANGE 7 7 NODE b"]}}}}}},

@@ -7,7 +7,7 @@ use rebound_sim::ScenarioRunner;
 use rebound_sim::client::PRESETS;
 use rebound_sim::results::{RunReport, StepOutcome};
 use rebound_sim::scenario;
-use rebound_sim::sentinel::{InstanceId, Release, SentinelEvent, SentinelId};
+use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{Behaviour, Message, NodeId, RequestTag};
 
@@ -16,7 +16,7 @@ fn run(fields: &str) -> (RunReport, Vec<Record>) {
     let text = format!(
         r#"{{"name": "test",
             "nodes": [{{"name": "a"}}, {{"name": "b", "replica_of": "a"}}, {{"name": "c", "replica_of": "a"}}],
-            "sentinel": {{"down_after": "1s", "failover_timeout": "5s"}}, {fields}}}"#
+            "sentinel": {{"version": "9.0", "down_after": "1s", "failover_timeout": "5s"}}, {fields}}}"#
     );
     let plan = scenario::parse(&text, "test.json").unwrap_or_else(|error| panic!("{error}"));
     let version = Behaviour::named("8.0.1").expect("a known behaviour");
@@ -153,7 +153,7 @@ fn only_9_1_counts_the_reports_of_an_earlier_outage() {
 fn a_resumed_sentinel_ignores_the_events_of_connections_that_it_has_closed() {
     let text = r#"{"name": "test",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}],
-        "sentinel": {"down_after": "1500ms", "failover_timeout": "5s", "config_write": "60ms"},
+        "sentinel": {"version": "9.0", "down_after": "1500ms", "failover_timeout": "5s", "config_write": "60ms"},
         "timeline": [
             {"at": "1s", "do": {"crash": {"node": "a", "restart_after": "6s"}}},
             {"at": "1500ms", "do": {"pause": {"node": "sentinel/2", "lasts": "7s"}}}],
@@ -168,9 +168,7 @@ fn a_sentinel_before_9_0_rejects_a_coordinated_failover() {
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "timeline": [{"at": "1s", "do": {"sentinel": {"failover": "coordinated"}}}],
         "phases": {"faults_until": "2s", "load_until": "3s"}}"#;
-    let mut plan = scenario::parse(text, "test.json").unwrap_or_else(|error| panic!("{error}"));
-    // A file that names this release is invalid, but `conform` takes the release from the binary.
-    plan.sentinel.as_mut().expect("Sentinels").config.release = Release::V8_0;
+    let plan = scenario::parse(text, "test.json").unwrap_or_else(|error| panic!("{error}"));
     let version = Behaviour::named("8.0.1").expect("a known behaviour");
     let mut trace = Vec::new();
     let report = ScenarioRunner::new(Arc::new(plan), version).run(1, &mut trace);
@@ -190,7 +188,7 @@ fn a_sentinel_before_9_0_rejects_a_coordinated_failover() {
 fn a_resumed_sentinel_votes_only_if_it_reads_the_leaders_connection_first() {
     let text = r#"{"name": "test",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}],
-        "sentinel": {"down_after": "1500ms", "failover_timeout": "4s"},
+        "sentinel": {"version": "9.0", "down_after": "1500ms", "failover_timeout": "4s"},
         "timeline": [
             {"at": "1s", "do": {"pause": {"node": "sentinel/1", "lasts": "6s"}}},
             {"at": "2s", "do": {"crash": {"node": "a"}}}],

@@ -11,8 +11,13 @@ use rebound_sim::{ScenarioRunner, scenario};
 
 /// A run of two nodes with these further fields, as `8.0.1` or whatever is named.
 fn run_as(version: &str, fields: &str) -> (RunReport, Vec<Record>) {
+    let phases = if fields.contains("phases") {
+        ""
+    } else {
+        r#""phases": {"load_until": "8s"},"#
+    };
     let text = format!(
-        r#"{{"name": "test", "nodes": [{{"name": "old"}}, {{"name": "new", "replica_of": "old"}}], {fields}}}"#
+        r#"{{"name": "test", "nodes": [{{"name": "old"}}, {{"name": "new", "replica_of": "old"}}], {phases} {fields}}}"#
     );
     let plan = scenario::parse(&text, "test.json").unwrap_or_else(|error| panic!("{error}"));
     let version = Behaviour::named(version).expect("a known behaviour");
@@ -549,7 +554,7 @@ const CLUSTER: &str = r#"{"name": "test", "cluster": {}, "nodes": [
     {"name": "b", "config": {"cluster-node-timeout": "2s"}},
     {"name": "c", "config": {"cluster-node-timeout": "2s"}},
     {"name": "a2", "replica_of": "a", "config": {"cluster-node-timeout": "2s"}}],
-    "clients": [{"name": "app", "count": 4}], "phases": {"faults_until": "20s"},
+    "clients": [{"name": "app", "count": 4}], "phases": {"faults_until": "20s", "load_until": "23s"},
     "timeline": "#;
 
 fn run_cluster(timeline: &str) -> (RunReport, Vec<Record>) {

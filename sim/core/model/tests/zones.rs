@@ -92,6 +92,7 @@ fn a_primary_beyond_the_first_64_nodes_fails_over() {
 fn two_pods(action: &Value) -> Value {
     json!({
         "name": "pods",
+        "version": "8.0.0-rc1",
         "nodes": [{"name": "a", "machine": "p"}, {"name": "b", "replica_of": "a", "machine": "q"}],
         "sentinel": {"count": 2, "down_after": "1s", "instances": [{"machine": "p"}, {"machine": "q"}]},
         "timeline": [

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rebound_diagnosis::words::join_nodes;
 use rebound_sim::scenario::{Plan, QuotedName, Removal, SENTINEL, ScenarioOverride, shell_word};
 use rebound_sim::sentinel::Release;
-use rebound_sim::valkey::{Base, Behaviour};
+use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -53,7 +53,7 @@ pub enum OwnVersionSource {
     Restart,
     /// The scenario or `--set` names it for all Sentinels.
     Sentinels,
-    /// The Sentinels follow the rows only from this version on, and keep it under older ones.
+    /// In results of earlier releases, the Sentinels kept this version in the rows of older ones.
     SentinelDefault,
 }
 
@@ -80,7 +80,7 @@ impl OwnVersions {
             let uniform = plan.with_overrides(&[Removal::OwnVersions.into()]);
             own.vary_nodes = uniform.ok().map(vary_nodes);
         }
-        if let Some(sentinels) = of_sentinels(plan, &modelled) {
+        if let Some(sentinels) = of_sentinels(plan) {
             own.vary_sentinels = Some(vary_sentinels(plan, &sentinels.version, baseline, seeds));
             own.processes.push(sentinels);
         }
@@ -158,21 +158,12 @@ fn of_nodes(plan: &Plan, rows: &[&Behaviour]) -> Vec<OwnVersion> {
     all
 }
 
-fn of_sentinels(plan: &Plan, rows: &[&Behaviour]) -> Option<OwnVersion> {
-    let release = plan.sentinel.as_ref()?.config.release;
-    let is_older = |row: &&Behaviour| row.base < Base::V9_0 || row.base.is_redis_after_fork();
-    let source = if plan.document.sentinel_version_name().is_some() {
-        OwnVersionSource::Sentinels
-    } else if rows.iter().any(is_older) {
-        OwnVersionSource::SentinelDefault
-    } else {
-        return None;
-    };
-
-    Some(OwnVersion {
+fn of_sentinels(plan: &Plan) -> Option<OwnVersion> {
+    let sentinels = plan.sentinel.as_ref()?;
+    (!sentinels.has_servers_version).then(|| OwnVersion {
         process: SENTINEL.to_owned(),
-        version: release.name().to_owned(),
-        source,
+        version: sentinels.config.release.name().to_owned(),
+        source: OwnVersionSource::Sentinels,
     })
 }
 

@@ -142,6 +142,7 @@ fn there_must_be_something_to_shrink() {
 fn choices_outlive_unrelated_changes() {
     let mut scenario = json!({
         "name": "outlives",
+        "phases": {"load_until": "8s"},
         "version": "8.0.0-rc1",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         "clients": [{"name": "app", "library": {"preset": "valkey-go-redirect"}, "workload": {"commands": 3}}],

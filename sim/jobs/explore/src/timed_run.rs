@@ -12,7 +12,7 @@ use rebound_net::{ConnId, HostId, TcpEvent};
 use rebound_pool::panics::catch_panic;
 use rebound_sim::ScenarioRunner;
 use rebound_sim::results::{CheckId, RunReport};
-use rebound_sim::scenario::validate_document;
+use rebound_sim::scenario::{spell_out, validate_document};
 use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::Message;
 use serde_json::Value;
@@ -60,6 +60,7 @@ pub(crate) fn confirm(
     GAPS.iter().find_map(|gap| {
         let timing = TimedInterleaving::new(untimed, path, *gap);
         let mut scenario = timing.timed_scenario(check);
+        spell_out(&mut scenario);
         let choices = timing.delay_choices(&scenario)?;
         let (report, _) = run_with_choices(&mut limited_runner(&scenario, MAX_EVENTS)?, &choices)?;
         scenario["choices"] = serde_json::to_value(&choices).ok()?;

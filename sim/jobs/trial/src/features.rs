@@ -1,6 +1,7 @@
 //! The features that a failover can need, and that only some versions have.
 
 use rebound_scenario::scenario::Plan;
+use rebound_server::sentinel::Release;
 use rebound_server::valkey::{Base, Behaviour};
 
 /// Returns the oldest version among the nodes at the start of a run under `version`.
@@ -28,13 +29,11 @@ pub fn has_shutdown_failover(plan: &Plan, version: &Behaviour) -> bool {
 }
 
 /// Returns whether the Sentinels have `SENTINEL FAILOVER … COORDINATED`, which is new in Valkey 9.0.
-/// Unless the scenario names their release, they are assumed to be as old as the servers.
 pub fn has_coordinated_failover(plan: &Plan, version: &Behaviour) -> bool {
-    let Some(sentinel) = &plan.sentinel else {
-        return false;
-    };
-
-    let is_named = version.binaries().is_none() && plan.document.sentinel_version_name().is_some();
-    sentinel.config.release.coordinates()
-        && (is_named || oldest_version(plan, version) >= Base::V9_0)
+    // Real Sentinels run the servers' binary, whatever the scenario names.
+    let binary_lacks_it = version.binaries().is_some() && version.base < Base::V9_0;
+    !binary_lacks_it
+        && plan
+            .sentinel_release(version)
+            .is_some_and(Release::coordinates)
 }

@@ -15,16 +15,8 @@ use crate::render::text::summary::worst_seed;
 pub use json::SweepWithFix;
 pub use summary::verdict;
 
-/// The parts of a sweep's page that need its scenario.
-#[derive(Default)]
-pub struct SweepPageNotes {
-    /// The warning that the scenario names no version.
-    pub warning: Option<String>,
-    pub fix: Option<FindingFix>,
-}
-
 /// Renders the page.
-pub fn page(report: &SweepReport, notes: &SweepPageNotes, since: &[FindingWithStatus]) -> String {
+pub fn page(report: &SweepReport, fix: Option<&FindingFix>, since: &[FindingWithStatus]) -> String {
     let spread = match &report.detail {
         Some(detail) => [
             charts::outages(report, detail),
@@ -37,9 +29,8 @@ pub fn page(report: &SweepReport, notes: &SweepPageNotes, since: &[FindingWithSt
     let worst_seed = worst_seed::of_sweep(report, None).map(|seed| seed.to_string());
     let body = [
         summary::heading(report),
-        html::caveats(notes.warning.as_slice()),
         summary::notable(report, worst_seed.as_deref()),
-        notes.fix.as_ref().map(fix::section).unwrap_or_default(),
+        fix.map(fix::section).unwrap_or_default(),
         baseline::section(since),
         charts::verdicts(report),
         summary::findings(report),

@@ -4,21 +4,17 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
-use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientLibraryPreset, preset};
-use rebound_sim::results::{Cause, CheckId, ClientGroupReport, RunReport, WriteCounts};
+use rebound_sim::results::{CheckId, ClientGroupReport, RunReport, WriteCounts};
 use rebound_sim::scenario::default_preset;
 use rebound_sim::scenario::{Action, ClientGroup, Plan, floating_version_notice};
-use rebound_sim::valkey::{
-    Behaviour, Command, Config, Persistence, is_newer_than_model, nearest_version,
-};
+use rebound_sim::valkey::{Behaviour, Command, is_newer_than_model, nearest_version};
 use rebound_view::join_names;
 
-use crate::library::BuiltInScenario;
 use crate::output::{Output, Style};
 use crate::render::text::format::count;
 use crate::render::text::programs;
-use crate::render::text::summary::{model_limits, paragraph, unused_slots};
+use crate::render::text::summary::{model_limits, paragraph};
 
 /// The versions that a command simulates.
 #[derive(Copy, Clone)]
@@ -38,7 +34,6 @@ pub fn of_run(case: &RunSpec, requested: Option<&String>, report: &RunReport) ->
     let mut all = of_scenario(&case.plan, versions);
     all.extend(of_result(&case.plan, &report.groups, &report.writes));
     all.extend(suspected_access_setting(&case.plan, report));
-    all.extend(missing_save_points(&case.plan, report));
     all
 }
 
@@ -54,37 +49,12 @@ fn suspected_access_setting(plan: &Plan, report: &RunReport) -> Option<String> {
     did_not_recover.then(|| format!("Check whether this setting hinders the recovery: {setting}."))
 }
 
-/// Warns if a restart has lost writes that Valkey's default save points might have kept.
-fn missing_save_points(plan: &Plan, report: &RunReport) -> Option<String> {
-    let lacks_points = |config: &Config| {
-        config.save.is_none() && !config.appendonly && config.persistence == Persistence::LastSync
-    };
-    // The shortest default save point is after 60 s and 10,000 changes, and the next after 300 s.
-    let seconds = if report.commands.served >= 10_000 {
-        60
-    } else {
-        300
-    };
-    let applies = plan.limits.heal_at > Time::ZERO + Duration::secs(seconds)
-        && plan.nodes.iter().any(|node| lacks_points(&node.config))
-        && !plan.real.all_settings().any(|(name, _)| name == "save")
-        && report
-            .findings
-            .iter()
-            .any(|finding| finding.cause == Cause::Restart.name());
-    let warning = "A scenario without \"save\" takes no periodic snapshots. For Valkey's default, \
-                   add --set 'save=3600 1 300 100 60 10000'.";
-    applies.then(|| warning.to_owned())
-}
-
 /// Returns the warnings that follow from the scenario and its programs.
 pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
     let mut warnings: Vec<_> = model_limits::warning(plan, versions.simulated)
         .into_iter()
         .collect();
-    warnings.extend(assumed_options(plan).unique());
     warnings.extend(ignored_sentinels(plan));
-    warnings.extend(unused_slots::warning(plan));
     warnings.extend(programs::warnings(&plan.program_reports()));
     // Real servers have their own versions, whatever the scenario names.
     if versions
@@ -94,8 +64,6 @@ pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> 
     {
         return warnings;
     }
-    warnings.extend(default_version(plan, versions));
-    warnings.extend(sentinel_version(plan, versions));
     warnings.extend(substituted_versions(plan, versions));
     warnings
 }
@@ -141,32 +109,11 @@ pub fn text(out: &Output, warning: &str) -> String {
 
 /// Returns the preset of a simulated group of clients.
 fn preset_of(plan: &Plan, group: usize) -> Option<&'static ClientLibraryPreset> {
-    plan.modelled_groups().get(group)?;
-    let default = default_preset(plan.cluster.is_some());
+    let default = default_preset(&plan.document, &plan.modelled_groups().get(group)?.name);
     preset(
         plan.library_of(group)
             .map_or(default, |library| &library.preset),
     )
-}
-
-/// Returns a notice for each library that the user has named, if that name turns an option on.
-fn assumed_options(plan: &Plan) -> impl Iterator<Item = String> {
-    // A built-in scenario, or a copy of it, has chosen its libraries for their redirects.
-    let built_in = BuiltInScenario::find(&plan.name);
-    let overrides = plan.override_texts();
-
-    (0..plan.modelled_groups().len()).filter_map(move |group| {
-        let library = plan.library_of(group)?;
-        let name = library.preset.as_str();
-
-        let is_built_in =
-            built_in.is_some_and(|scenario| scenario.json.contains(&format!("\"{name}\"")));
-        let is_users_choice = !is_built_in || overrides.iter().any(|text| text.contains(name));
-        if !is_users_choice || library.sets("capa") {
-            return None;
-        }
-        preset(name)?.option_notice()
-    })
 }
 
 fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
@@ -198,40 +145,6 @@ fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
             join_names(&groups)
         )
     })
-}
-
-/// Warns if neither the scenario nor the command line chose the version.
-pub fn default_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<String> {
-    let is_default = plan.document.version.is_none()
-        && versions.requested.is_empty()
-        && versions.simulated == [plan.version]
-        && plan.nodes.iter().any(|node| node.version.is_none());
-    is_default.then(|| {
-        format!(
-            "The scenario names no version, so it ran as {}, a release candidate with a known \
-             failover bug. Set \"version\" to the one that you run, such as \"9.1\".",
-            plan.version.name
-        )
-    })
-}
-
-fn sentinel_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<String> {
-    if plan.sentinel.is_none() || plan.document.sentinel_version_name().is_some() {
-        return None;
-    }
-    let of_nodes = plan.nodes.iter().filter_map(|node| node.version);
-    let mut servers = versions
-        .simulated
-        .iter()
-        .copied()
-        .chain(of_nodes)
-        .map(|version| version.base.name());
-    let older = servers.find(|name| major_version(name).is_some_and(|major| major < 9))?;
-    Some(format!(
-        "The Sentinels ran as 9.0, the default, and the servers as {older}. Set \
-         \"sentinel\": {{\"version\": \"8.1\"}} for Sentinels up to 8.1, which have no COORDINATED \
-         failover, or \"9.0\" to confirm."
-    ))
 }
 
 fn major_version(version: &str) -> Option<u32> {

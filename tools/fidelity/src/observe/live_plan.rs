@@ -272,7 +272,7 @@ mod tests {
     /// Two replicas acknowledge at the same instant, and a bare FAILOVER takes the first.
     #[test]
     fn simultaneous_events_come_in_either_order() {
-        let text = r#"{"name": "tie", "network": {"latency": "10ms"},
+        let text = r#"{"name": "tie", "network": {"latency": "10ms"}, "phases": {"load_until": "8s"},
             "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}],
             "clients": [{"name": "app", "count": 1, "start": "a", "workload": {"pace": {"closed": {"workers": 1, "think": "1ms"}}}}],
             "timeline": [{"at": "500ms", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}]}"#;

@@ -20,6 +20,7 @@ pub(super) fn plan(checks: &str) -> Arc<Plan> {
             "name": "test",
             "nodes": [{{"name": "old"}}, {{"name": "new", "replica_of": "old"}}],
             "clients": [{{"name": "app"}}],
+            "phases": {{"load_until": "8s"}},
             "checks": {checks}
         }}"#
     );

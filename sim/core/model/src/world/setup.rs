@@ -120,6 +120,7 @@ fn modelled_sentinels(
         return Vec::new();
     };
 
+    let release = plan.sentinel_release(version).unwrap_or_default();
     let replicates =
         |node: &NodeId| plan.nodes[usize::from(node.0)].replica_of == Some(monitoring.primary);
     let replicas: Vec<NodeId> = node_ids(plan).filter(replicates).collect();
@@ -132,9 +133,10 @@ fn modelled_sentinels(
             known.extend(others.map(InstanceId::Sentinel));
         }
 
-        let sentinel_plan = plan.sentinel_plan(id).expect("the plan has Sentinels");
+        let mut sentinel_plan = plan.sentinel_plan(id).expect("the plan has Sentinels");
+        sentinel_plan.config.release = release;
         let mut sentinel = ModelledSentinel::new(id, &sentinel_plan, known, chooser);
-        sentinel.apply_version(version, plan.document.sentinel_version_name().is_some());
+        sentinel.apply_version(version, !monitoring.has_servers_version);
         sentinel
     };
     plan.sentinels().map(create).collect()

@@ -75,7 +75,7 @@ pub struct ScenarioFile {
     /// is then an error. Default false.
     #[serde(default)]
     pub live: bool,
-    /// The servers' version, with any remedies. Default `8.0.0-rc1`.
+    /// The servers' version, with any remedies. Default `9.1`.
     pub version: Option<VersionName>,
     /// The servers: 1 to 2,000. Optional with `cluster.shards`.
     pub nodes: Vec<NodeSection>,
@@ -362,7 +362,7 @@ pub struct ClientGroupSection {
     /// The start time, or an interval from which it is drawn uniformly. Default: 0 to 100ms.
     pub arrive: Option<ClientStartWindow>,
     /// The client library: its name, or an object with `preset` and overrides. Default
-    /// `valkey-go`; in a cluster `valkey-go-cluster`.
+    /// `valkey-go-sentinel`, `valkey-go-cluster`, or otherwise `valkey-go-redirect`.
     pub library: Option<ClientPolicySpec>,
     /// Sends READONLY on each connection. Default: the library's setting.
     pub readonly: Option<bool>,
@@ -390,7 +390,7 @@ pub struct SentinelSection {
     /// and each other after two seconds. Default false.
     #[serde(default)]
     pub new: bool,
-    /// Their release. Default: `9.1` if the servers' version is 9.1 or later, and otherwise `9.0`.
+    /// Their release. Default: that of the oldest server.
     #[schemars(with = "Option<Release>")]
     pub version: Option<SentinelVersion>,
     /// `down-after-milliseconds`: the silence after which a node is considered down. Default 30s.
@@ -929,9 +929,10 @@ pub struct RandomFaultSpec {
     expecting = "the phases, which are an object"
 )]
 pub struct RunPhasesSection {
-    /// The time at which every fault heals. Default 5s, or later if a fault needs it, but never after `load_until`.
+    /// The time at which every fault heals. Default 5s, or later if a step needs it, but never after `load_until`.
     pub faults_until: Option<Duration>,
-    /// The time at which clients stop issuing commands. Default 3s after `faults_until`.
+    /// The time at which clients stop issuing commands. By default, the load outlasts the
+    /// detection of the last fault and the limit of every check.
     pub load_until: Option<Duration>,
     /// The time after `load_until` within which every command must complete. Default 30s.
     pub settle_within: Option<Duration>,

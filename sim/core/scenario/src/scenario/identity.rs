@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::Time;
-use rebound_server::sentinel::{InstanceId, SentinelConfig, SentinelId};
-use rebound_server::valkey::CommandKind;
+use rebound_server::sentinel::{InstanceId, Release, SentinelConfig, SentinelId};
+use rebound_server::valkey::{Behaviour, CommandKind};
 
 use super::{
     Action, ActionKind, ActionTarget, Plan, SentinelPlan, SentinelTarget, ServerSetting, StepTiming,
@@ -39,6 +39,21 @@ impl Plan {
             config.reboot_down_after = instance_config.reboot_down_after;
         }
         Some(plan)
+    }
+
+    /// Returns the release with which the Sentinels start a run under `version`. Unless the scenario
+    /// names one, they are as old as the oldest server.
+    pub fn sentinel_release(&self, version: &Behaviour) -> Option<Release> {
+        let sentinels = self.sentinel.as_ref()?;
+        if !sentinels.has_servers_version {
+            return Some(sentinels.config.release);
+        }
+
+        let servers = self.nodes.iter();
+        let oldest = servers
+            .map(|node| node.version.unwrap_or(version).base)
+            .min()?;
+        Some(Release::of_server(oldest.name()))
     }
 
     /// Returns the lowest quorum of any Sentinel, or zero without Sentinels.

@@ -22,7 +22,7 @@ use super::programs::requests::RequestNames;
 use super::recovery::independent_errors;
 use super::steps::{self, StepSpec};
 use super::syntax::{self, FORMATS, line_and_column};
-use super::{json_path, nulls, resolve};
+use super::{defaults, json_path, nulls, resolve};
 
 /// The maximum size of a scenario file: 16 MiB, enough for the choices of a run with a thousand
 /// clients. A larger file is refused without being read to its end.
@@ -121,8 +121,9 @@ pub fn validate_document(document: &Value, path_for_messages: &str) -> Result<Pl
 
     if check_size(text.len()).is_ok()
         && spelling.errors.is_empty()
-        && let Ok(plan) = validate(&normalized, path_for_messages, hash)
+        && let Ok(mut plan) = validate_stored(&normalized, &spelling, path_for_messages, hash)
     {
+        plan.client_secret = spelling.client_secret;
         return Ok(plan);
     }
 
@@ -133,7 +134,7 @@ pub fn validate_document(document: &Value, path_for_messages: &str) -> Result<Pl
 /// Returns the hash of a scenario's `bytes`, or that of its `normalized` document if it has a
 /// password. Reports show the hash, and it must not allow guessing a password.
 fn scenario_hash(bytes: &[u8], normalized: &Value, spelling: &NormalizationResult) -> u128 {
-    if spelling.removed_password {
+    if spelling.removed_password || spelling.client_secret.is_some() {
         xxh3_128(hashed_text(normalized).as_bytes())
     } else {
         stored_hash(xxh3_128(bytes))
@@ -181,8 +182,11 @@ fn parse_bytes(
     let hash = scenario_hash(bytes, &document, &spelling);
 
     // After an error of spelling, validation adds errors only if all are wanted and there are nodes.
-    let invalid = match (validate(&document, file, hash), extent) {
-        (Ok(plan), _) if errors.is_empty() => return Ok(plan),
+    let invalid = match (validate_stored(&document, &spelling, file, hash), extent) {
+        (Ok(mut plan), _) if errors.is_empty() => {
+            plan.client_secret = spelling.client_secret;
+            return Ok(plan);
+        }
         (Ok(_), _) => Vec::new(),
         (Err(_), _) if spelling.lacks_nodes => Vec::new(),
         (Err(_), ErrorReportingMode::First) if !errors.is_empty() => Vec::new(),
@@ -205,6 +209,20 @@ fn parse_bytes(
     let mut errors: Vec<ScenarioError> = errors.into_iter().map(locate).collect();
     errors.compact_sort_by_key(|error| error.position);
     Err(errors)
+}
+
+/// Validates a normalized document under the defaults of the release that has written it.
+fn validate_stored(
+    document: &Value,
+    spelling: &NormalizationResult,
+    file: &str,
+    hash: u128,
+) -> Result<Plan, FieldError> {
+    if spelling.has_former_defaults {
+        validate(&defaults::state_former(document)?, file, hash)
+    } else {
+        validate(document, file, hash)
+    }
 }
 
 /// Validates a normalized document, in which a field that is `null` counts as omitted.

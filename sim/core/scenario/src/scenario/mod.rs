@@ -12,6 +12,7 @@ mod budget;
 pub(crate) mod check_config;
 pub(crate) mod check_id;
 mod config_line;
+mod defaults;
 mod detection;
 mod dns;
 mod dns_format;
@@ -63,6 +64,7 @@ pub use action::{
 pub use action_text::describe_connections;
 pub use budget::EventBudgetRates;
 pub use config_line::{quote_config_word, split_config_line};
+pub use defaults::{DEFAULT_SAVE_POINTS, spell_out};
 pub use dns::{DnsFault, DnsPlan, DnsRecord, DnsTarget};
 pub use error::{ScenarioError, reword_serde_error};
 pub use exercise::{CommandFamily, ExercisePlan};

@@ -6,8 +6,10 @@
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use super::account_secrets::{AccountSecret, conceal_client_password};
 use super::error::FieldError;
 use super::json_path::{join, strip_key};
+use super::nulls::remove_empty_switches;
 use super::passwords::mask_passwords;
 use super::shards::{self, NodeSourceIndices};
 use rebound_server::sentinel::Release;
@@ -15,7 +17,7 @@ use rebound_server::text::quoted;
 use rebound_server::valkey::{
     Behaviour, Config, ConfigSetting, Parameter, canonical_version, parse_bytes,
 };
-use rebound_stored::migrations::scenario::migrate;
+use rebound_stored::migrations::scenario::{has_former_defaults, migrate};
 
 type JsonObject = Map<String, Value>;
 
@@ -43,6 +45,9 @@ pub(super) struct NormalizationResult {
     /// The errors, at written paths.
     pub errors: Vec<FieldError>,
     pub removed_password: bool,
+    /// `true` if an earlier release has written the scenario, so that its defaults apply.
+    pub has_former_defaults: bool,
+    pub client_secret: Option<AccountSecret>,
     /// `true` if the nodes could not be generated, so that validation would only report their
     /// absence.
     pub lacks_nodes: bool,
@@ -51,7 +56,15 @@ pub(super) struct NormalizationResult {
 
 /// Rewrites `document` in canonical form. It leaves invalid values for validation to report.
 pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
-    let mut state = NormalizationResult::default();
+    let mut state = NormalizationResult {
+        has_former_defaults: has_former_defaults(document),
+        ..NormalizationResult::default()
+    };
+    let empty_sections = remove_empty_switches(document);
+    if !state.has_former_defaults {
+        state.errors = empty_sections;
+    }
+
     for field in migrate(document) {
         state.record_renaming(
             &field.parent,
@@ -62,6 +75,7 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
     }
 
     state.removed_password = mask_passwords(document);
+    state.client_secret = conceal_client_password(document);
     let Some(root) = document.as_object_mut() else {
         return state;
     };
@@ -69,9 +83,7 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
     state.normalize_server_fields("", root);
     for (path, node) in list_entries(root, "nodes") {
         state.normalize_server_fields(&path, node);
-        if let Some(Value::Array(slots)) = node.get_mut("slots") {
-            slots.iter_mut().for_each(number_to_text);
-        }
+        slots_to_text(node);
     }
 
     for (_, expectation) in list_entries(root, "expect") {
@@ -93,7 +105,7 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
     }
 
     for list in ["timeline", "faults"] {
-        root.get_mut(list).into_iter().for_each(nested_versions);
+        root.get_mut(list).into_iter().for_each(normalize_steps);
     }
 
     if let Some(Value::Object(sentinel)) = root.get_mut("sentinel") {
@@ -322,13 +334,21 @@ fn version(value: &mut Value) {
     }
 }
 
-/// Normalizes each version in steps or faults.
-fn nested_versions(value: &mut Value) {
+/// Normalizes each version and each list of slots in steps or faults.
+fn normalize_steps(value: &mut Value) {
     if let Value::Array(items) = value {
-        items.iter_mut().for_each(nested_versions);
+        items.iter_mut().for_each(normalize_steps);
     } else if let Value::Object(fields) = value {
         fields.get_mut("version").into_iter().for_each(version);
-        fields.values_mut().for_each(nested_versions);
+        slots_to_text(fields);
+        fields.values_mut().for_each(normalize_steps);
+    }
+}
+
+/// Turns each single slot that was written as a number into a string.
+fn slots_to_text(object: &mut JsonObject) {
+    if let Some(Value::Array(slots)) = object.get_mut("slots") {
+        slots.iter_mut().for_each(number_to_text);
     }
 }
 

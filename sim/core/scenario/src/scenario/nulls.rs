@@ -1,16 +1,16 @@
 //! The meaning of `null` in a scenario: the field counts as omitted.
 //!
 //! YAML leaves a `null` behind when the last line of a section is commented out, so any field can
-//! have one. Only the options of a client library differ, where `null` means "no limit".
+//! have one. In the options of a client library, `null` means "no limit". In a section that turns a
+//! feature on, it is an error, because its author may have meant either.
 
 use serde_json::Value;
 
 use super::error::FieldError;
 use super::json_path;
-use super::plan::Plan;
 
-/// The sections that turn a feature on even if they are `{}`, with the name of that feature.
-const SWITCHES: [(&str, &str); 2] = [("sentinel", "Sentinels"), ("cluster", "cluster")];
+/// The sections that turn a feature on even if they are `{}`, as a name's `health_check` does.
+const SWITCHES: [&str; 4] = ["sentinel", "cluster", "dns", "choices"];
 
 /// Returns `document` without the field that `error` rejects, if the field's value is `null`.
 ///
@@ -61,26 +61,22 @@ fn remove_nulls(value: &mut Value, keys: &[&str]) {
     }
 }
 
-impl Plan {
-    /// Returns a warning for each empty section whose author may have meant its defaults.
-    pub fn empty_section_warnings(&self) -> Vec<String> {
-        // A scenario cannot have both, so its author has chosen the other one.
-        if self.sentinel.is_some() || self.cluster.is_some() {
-            return Vec::new();
-        }
+/// Removes the [`SWITCHES`] that are `null`, and returns an error for each.
+pub(super) fn remove_empty_switches(document: &mut Value) -> Vec<FieldError> {
+    let names = document["names"].as_array().map_or(0, Vec::len);
+    let health_checks = (0..names).map(|index| format!("names[{index}].health_check"));
+    let paths = SWITCHES.map(str::to_owned).into_iter().chain(health_checks);
 
-        let mut warnings = Vec::new();
-        for (section, feature) in SWITCHES {
-            if self.written.get(section).is_some_and(Value::is_null) {
-                warnings.push(format!(
-                    "{}: `{section}` is empty, so the scenario has no {feature}; write \
-                     `{section}: {{}}` for the defaults, or delete the field",
-                    self.path
-                ));
-            }
+    let mut errors = Vec::new();
+    for path in paths {
+        if json_path::get_mut(document, &path).is_some_and(|section| section.is_null()) {
+            json_path::remove(document, &path);
+            let message = "is empty: expected its fields, or {} for their defaults; delete it to \
+                           leave it off";
+            errors.push(FieldError::in_key(path, message));
         }
-        warnings
     }
+    errors
 }
 
 #[cfg(test)]

@@ -5,13 +5,15 @@ use std::str::FromStr;
 
 use rebound_stored::migrations::scenario::current_name;
 use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::account_secrets::{AccountSecret, conceal_sentinel_password, conceal_user};
 use super::config_line::split_config_line;
+use super::defaults::{FORMER_DEFAULTS, state_former};
 use super::error::{FieldError, ScenarioError};
-use super::format::{ClientGroupSection, SentinelSection};
+use super::format::{ClientGroupSection, ScenarioFile, SentinelSection};
 use super::load::validate;
 use super::normalize::{
     PASSWORD_SETTINGS, SENTINEL_SETTINGS, normalize, sets_password, setting_name,
@@ -21,7 +23,7 @@ use super::plan::{Plan, SENTINEL};
 use super::programs::NO_SCENARIO;
 use super::programs::held_request::HeldRequest;
 use super::removal::Removal;
-use super::resolve::default_preset;
+use super::resolve::{STANDALONE_PRESET, default_preset};
 use super::syntax::plain_scalar;
 use rebound_client::{Policy, Workload};
 use rebound_server::text::{nearest, no_such, quoted};
@@ -72,6 +74,8 @@ enum OverrideField {
     SlowMachine,
     /// A request that a test sends late.
     HeldRequest,
+    /// The defaults of earlier releases, for the seeds that they have kept.
+    Defaults,
     /// A part to leave out.
     Without,
     /// A key of `server_config`.
@@ -170,6 +174,17 @@ fn client_field(key: &str) -> Option<OverrideField> {
 }
 
 impl ScenarioOverride {
+    /// Returns the override that gives omitted fields the defaults of releases up to `905181a`.
+    pub fn former_defaults() -> ScenarioOverride {
+        let (key, value) = FORMER_DEFAULTS;
+        ScenarioOverride {
+            target: None,
+            key: key.to_owned(),
+            value: value.to_owned(),
+            secrets: Vec::new(),
+        }
+    }
+
     /// Removes any password from the value.
     fn conceal_passwords(&mut self) -> Result<(), String> {
         let key = &self.key;
@@ -236,6 +251,9 @@ impl ScenarioOverride {
         let key = self.key.as_str();
         if key == Removal::KEY {
             return OverrideField::Without;
+        }
+        if *self == Self::former_defaults() {
+            return OverrideField::Defaults;
         }
         if key == HeldRequest::KEY {
             return OverrideField::HeldRequest;
@@ -342,6 +360,9 @@ impl ScenarioOverride {
             }
             OverrideField::Without | OverrideField::HeldRequest if self.target.is_some() => {
                 return Err("this applies to the whole run: expected it without a name".to_owned());
+            }
+            OverrideField::Defaults => {
+                *document = state_former(document).map_err(|error| error.message)?;
             }
             OverrideField::Without => self.value.parse::<Removal>()?.apply(document)?,
             OverrideField::HeldRequest if document["name"] != NO_SCENARIO => {
@@ -501,14 +522,18 @@ impl ScenarioOverride {
         path: &[String],
         value: &Value,
     ) -> Result<(), String> {
-        let preset = default_preset(!document["cluster"].is_null());
+        let scenario = ScenarioFile::deserialize(&*document).ok();
         let path: Vec<&str> = path.iter().map(String::as_str).collect();
         for group in
             self.selected_entries(document, "clients", ("client group", "client groups"))?
         {
             match path[..] {
                 ["library", _, ..] if !group["library"].is_object() => {
-                    let library = json!({"preset": group["library"].as_str().unwrap_or(preset)});
+                    let name = group["name"].as_str().unwrap_or_default();
+                    let default = scenario
+                        .as_ref()
+                        .map_or(STANDALONE_PRESET, |scenario| default_preset(scenario, name));
+                    let library = json!({"preset": group["library"].as_str().unwrap_or(default)});
                     set(group, &["library"], library);
                 }
                 // The other parts of the field keep their defaults.
@@ -616,6 +641,7 @@ impl Plan {
         let mut plan =
             validate(&document, &self.path, hash).map_err(|error| fail(overrides, error))?;
         plan.overrides = [&self.overrides, overrides].concat();
+        plan.client_secret.clone_from(&self.client_secret);
         plan.with_programs_of(self)
     }
 

@@ -1,5 +1,6 @@
 //! The plan: a validated scenario with every name resolved, which is the simulator's input.
 
+use super::account_secrets::AccountSecret;
 use super::action::Action;
 use super::check_config::ChecksConfig;
 use super::check_id::CheckId;
@@ -81,6 +82,8 @@ pub struct Plan {
     /// The password that nodes with `requirepass` require from external clients. With `None` they
     /// accept any.
     pub password: Option<String>,
+    /// The `password` of the scenario's file. The plan has only a reference to its variable.
+    pub(super) client_secret: Option<AccountSecret>,
     /// The Sentinels, if there are any.
     pub sentinel: Option<SentinelPlan>,
     /// The addresses to which restarts move Sentinels.
@@ -184,6 +187,8 @@ pub struct SentinelPlan {
     pub count: u8,
     /// The configuration that they share. See [`Plan::sentinel_plan`].
     pub config: SentinelConfig,
+    /// `true` if the servers' version replaces the release in `config`. See [`Plan::sentinel_release`].
+    pub has_servers_version: bool,
     /// The primary that they monitor at the start.
     pub primary: NodeId,
     /// `true` if they start without knowing each other or the primary's replicas.

@@ -54,7 +54,7 @@ fn fitted(name: &str, case: &PlannedRun) -> Change {
     situation.fit(Remedy::named(name)).remove(0)
 }
 
-const IDLE: &str = "{name: s, nodes: [{name: a}]}";
+const IDLE: &str = "{name: s, version: 8.0.0-rc1, nodes: [{name: a}], phases: {load_until: 8s}}";
 const ERRORS: TargetHarm = TargetHarm::of(Harm::FailedCommands);
 const LOSS: TargetHarm = TargetHarm::of(Harm::LostData);
 
@@ -340,7 +340,8 @@ name: s
 version: 8.0.0-rc1
 nodes: [{name: old}, {name: new, replica_of: old}]
 clients: [{name: tx, count: 1, library: warm, workload: {mix: {multi: 1}}}]
-timeline: [{at: 1s, do: {command: {node: old, run: [FAILOVER TIMEOUT 5000]}}}]";
+timeline: [{at: 1s, do: {command: {node: old, run: [FAILOVER TIMEOUT 5000]}}}]
+phases: {load_until: 8s}";
     let case = planned(scenario);
     let Rerun { report, harm, .. } = execute(&case);
     let flagged = FlaggedRun {

@@ -38,7 +38,7 @@ fn baseline(version: &str, topology: &str, step: &Value) -> Plan {
         "version": version,
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         topology: {},
-        "phases": {"faults_until": "60s"},
+        "phases": {"faults_until": "60s", "load_until": "63s"},
         "timeline": [step],
     });
     parse(&scenario.to_string(), "drill.json").expect("a scenario")
@@ -134,11 +134,12 @@ fn a_sequenced_stop_gives_its_trigger_to_the_failover_and_waits_for_it() {
 /// Returns the commands of a timeline after the procedure with `label`, each as `NODE: COMMAND`.
 /// The nodes are `a`, `b` and `c`, and `commands` are a second apart.
 fn rewritten(label: &str, is_cluster: bool, commands: &[&str]) -> Option<Vec<String>> {
-    rewritten_with(
-        label,
-        &json!({"cluster": is_cluster.then(|| json!({}))}),
-        commands,
-    )
+    let fields = if is_cluster {
+        json!({"cluster": {}})
+    } else {
+        json!({})
+    };
+    rewritten_with(label, &fields, commands)
 }
 
 /// Like [`rewritten`], with further `fields` in the scenario. A command that begins with a brace is

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use rebound_engine::Time;
 use rebound_generate::setup;
 use rebound_sim::results::RunReport;
-use rebound_sim::scenario::{Plan, portable_file_name, truncate};
+use rebound_sim::scenario::{Plan, portable_file_name, spell_out, truncate};
 use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -272,6 +272,7 @@ impl BuildPair<'_> {
         let build = self.suspected.name;
         saved_seed::write(&mut scenario, seed, &symptom.name(), symptom.name());
         scenario["source"] = json!(format!("Found by rebound audit, under {build}."));
+        spell_out(&mut scenario);
         Ok(Some(AuditEvidence {
             confirmed,
             seeds,

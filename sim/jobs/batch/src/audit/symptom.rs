@@ -687,6 +687,7 @@ mod tests {
             "network": {"paths": [{"from": "b", "to": "a", "latency": "100ms"}]},
             "clients": [{"name": "app"}],
             "timeline": steps,
+            "phases": {"load_until": "8s"},
         });
         let plan = load(&scenario, "failover.json").unwrap();
         let run = RunSpec::new(plan.clone(), version_named(version).unwrap(), 0);

@@ -25,6 +25,9 @@ use crate::run_spec::RunSpec;
 /// The `version` of an entry that runs on the servers of the command line.
 const REAL_SERVERS: &str = "server";
 
+/// The last model version under which omitted fields of a scenario had their former defaults.
+const MODEL_WITH_FORMER_DEFAULTS: u32 = 21;
+
 /// The file of regression seeds, `regressions.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -362,6 +365,18 @@ impl RegressionEntry {
         self.set.iter().map(parse).collect()
     }
 
+    /// Returns `plan` with the defaults under which the seed was kept.
+    pub(crate) fn with_its_defaults(&self, plan: Plan) -> Plan {
+        let model = self
+            .other_model_error()
+            .and_then(|model| model.parse().ok());
+        if model.is_some_and(|model: u32| model <= MODEL_WITH_FORMER_DEFAULTS) {
+            plan.under_former_defaults().unwrap_or(plan)
+        } else {
+            plan
+        }
+    }
+
     /// Returns whether real servers or programs take part in the run.
     pub(crate) fn has_real_software(&self) -> bool {
         self.has_real_servers() || self.has_programs()
@@ -504,7 +519,16 @@ impl RegressionEntry {
     pub(crate) fn kept(&self, plan: &Plan, run: &RunReport) -> RegressionEntry {
         let mut findings: Vec<CheckId> = run.found().filter_map(CheckId::named).collect();
         findings.sort_unstable_by_key(|check| check.name());
+
+        // Under today's model version, only `set` can say that the seed has the former defaults.
+        let mut set = self.set.clone();
+        let former = ScenarioOverride::former_defaults();
+        if plan.overrides.contains(&former) && !set.contains(&former.to_string()) {
+            set.push(former.to_string());
+        }
+
         RegressionEntry {
+            set,
             verdict: run.verdict,
             findings,
             test: None,

@@ -249,7 +249,7 @@ fn regression_tasks<'e>(
                 .overrides()
                 .and_then(|overrides| Ok(plan.with_overrides(&overrides)?));
             changed
-                .map(Arc::new)
+                .map(|plan| Arc::new(regression.with_its_defaults(plan)))
                 .map_err(|error| field_error("set", error.to_string()))
         });
 

@@ -331,6 +331,7 @@ impl TestDeployment {
         scenario.remove_phases();
         scenario.set_phase(RunPhase::LoadUntil, PROGRAM_START + self.duration);
         scenario.set_phase(RunPhase::SettleWithin, self.duration);
+        scenario.spell_out();
         scenario
     }
 

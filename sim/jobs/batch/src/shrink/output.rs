@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use rebound_engine::CompactSort;
 use rebound_sim::results::FindingSignature;
-use rebound_sim::scenario::{ActionKind, QuotedName, describe_connections};
+use rebound_sim::scenario::{ActionKind, QuotedName, describe_connections, spell_out};
 use rebound_view::describe_choice;
 use serde_json::{Value, json};
 
@@ -50,10 +50,11 @@ pub(super) fn minimised_scenario(
     scenario["name"] = json!(format!("{stem}-seed-{seed}"));
     scenario["description"] = json!(description(run, same));
     scenario["source"] = json!(format!(
-        "Shrunk from {origin}, seed {seed}, under {version}."
+        "Written by rebound shrink from {origin}, seed {seed}, under {version}."
     ));
     scenario["choices"] = json!(*run.choices);
     scenario["version"] = json!(case.version.name_in_scenarios());
+    spell_out(&mut scenario);
 
     // An expectation would also apply to the model, which may not have the defect of a real server
     // or of a program.

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use rebound_engine::CompactSort;
 use rebound_sim::results::{FindingIdentity, FindingSignature};
+use rebound_sim::scenario::spell_out;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -369,6 +370,7 @@ fn annotate(
         "Found by rebound sweep --swarm in {origin}, under {version}."
     ));
     scenario["version"] = json!(options.version.name_in_scenarios());
+    spell_out(&mut scenario);
     scenario
 }
 

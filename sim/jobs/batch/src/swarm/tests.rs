@@ -13,6 +13,7 @@ use super::*;
 pub(crate) fn options(seeds: &str) -> FaultSearchOptions {
     let text = r#"{
         "name": "small",
+        "version": "8.0.0-rc1",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "clients": [{"name": "app", "count": 2, "library": "warm",
             "workload": {"pace": {"closed": {"workers": 1, "think": "100ms"}}}}],

@@ -62,6 +62,10 @@ impl FaultInjectionGenerator {
     /// Creates a generator that adds up to `budget` injections to each run of `plan`.
     pub fn new(plan: &Arc<Plan>, budget: u32) -> FaultInjectionGenerator {
         let mut written = Value::Object(plan.runnable_fields());
+        // Omitted phases would follow the injections, and move the scenes at which those are aimed.
+        if plan.document.phases.load_until.is_none() {
+            written["phases"] = plan.spelled_out(plan.version)["phases"].take();
+        }
         if !written["timeline"].is_array() {
             written["timeline"] = json!([]);
         }

@@ -97,9 +97,8 @@ impl FaultTargetContext<'_> {
                 vec![InjectedAction::new(action).with_duration(self.length(draw))]
             }
             Feature::SentinelFailover => {
-                let sentinels = self.plan.sentinel.as_ref();
-                let can_coordinate =
-                    sentinels.is_some_and(|sentinels| sentinels.config.release.coordinates());
+                let release = self.plan.sentinel_release(self.plan.version);
+                let can_coordinate = release.is_some_and(|release| release.coordinates());
                 let how = if can_coordinate && draw.once_in(2) {
                     "coordinated"
                 } else {

@@ -73,6 +73,8 @@ fn injections_keep_the_scenario_valid() {
 fn pair(clients: u32) -> Arc<Plan> {
     plan(&json!({
         "name": "pair",
+        "version": "8.0.0-rc1",
+        "phases": {"load_until": "8s"},
         "nodes": [{"name": "a", "port": 7000}, {"name": "b", "port": 7001, "replica_of": "a"}],
         "clients": [{"name": "newcomer-1", "count": clients, "library": "valkey-java-redirect"}],
     }))
@@ -143,6 +145,7 @@ fn only_real_servers_get_kills_at_writes_clock_jumps_and_disk_faults() {
 fn cluster() -> Arc<Plan> {
     plan(&json!({
         "name": "cluster",
+        "version": "8.0.0-rc1",
         "cluster": {},
         "config": {"cluster-node-timeout": "1s"},
         "nodes": [

@@ -114,7 +114,7 @@ pub fn build(
     let mut scenario = sections.into_draft();
     let name = escape(options.name.as_deref().unwrap_or(drill.name()));
     scenario.set_name(&truncate(&name, 90));
-    scenario.set_source(&format!("rebound init --drill {}", drill.name()));
+    scenario.set_source(&format!("Written by rebound init --drill {}", drill.name()));
     add_machine_times(&mut scenario, deployment, drill, options, notes);
     add_clients(&mut scenario, deployment, mode, proxy, options, notes)?;
     if let Some(platform) = deployment.platform {

@@ -275,6 +275,7 @@ impl BenchmarkCase {
         scenario.set_decimal_phase(RunPhase::FaultsUntil, faults_until);
         scenario.set_decimal_phase(RunPhase::LoadUntil, load_until);
         scenario.set_decimal_phase(RunPhase::SettleWithin, settle_within);
+        scenario.spell_out();
 
         let plan = Arc::new(scenario.validate(path)?);
         Ok(PreparedCase {

@@ -46,6 +46,7 @@ impl ModelVsRealPlan {
         }
         if let Some(sentinel) = &mut plan.sentinel {
             sentinel.config.release = Release::of_server(version);
+            sentinel.has_servers_version = false;
         }
         let plan = Arc::new(plan);
         Ok(ModelVsRealPlan {

@@ -108,14 +108,16 @@ impl ClientRecordingFile {
 }
 
 impl RealClientRecording {
-    /// Serialises the session as a [`ClientRecordingFile`], with one line for each step.
+    /// Serialises the session as a [`ClientRecordingFile`] without secrets, with one line for each
+    /// step.
     pub fn json(&self) -> String {
-        let config = &self.setting;
+        let saved = self.without_secrets();
+        let config = &saved.setting;
         let plan = &config.plan;
         let mut text = to_json(&ClientRecordingFile {
             schema: ClientRecordingFile::SCHEMA.to_owned(),
             model: MODEL.to_owned(),
-            scenario: Value::clone(&plan.written),
+            scenario: plan.spelled_out(config.version),
             scenario_hash: format!("{:032x}", plan.hash),
             version: config.version.name.to_owned(),
             seed: config.seed.to_string(),
@@ -126,13 +128,13 @@ impl RealClientRecording {
             ports: config.ports.clone(),
             unix_ms: config.unix_ms,
             processes: config.processes.clone(),
-            digest: self.digest.clone(),
+            digest: saved.digest.clone(),
             steps: Vec::new(),
         });
 
         // `steps` is the last field, so its items go just before the two closing brackets.
         let closing_brackets = text.split_off(text.len() - "]}".len());
-        for (index, step) in self.steps.iter().enumerate() {
+        for (index, step) in saved.steps.iter().enumerate() {
             text += if index == 0 { "\n" } else { ",\n" };
             text += &to_json(step);
         }

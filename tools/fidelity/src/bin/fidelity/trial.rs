@@ -42,6 +42,7 @@ impl LiveScenarioRunner<'_> {
         if let Some(sentinel) = &mut plan.sentinel {
             // Live Sentinels use the same binary as the servers.
             sentinel.config.release = Release::of_server(&self.binary.label);
+            sentinel.has_servers_version = false;
         }
         ReferenceModelRuns::new(Arc::new(plan), self.binary.version, SEEDS)
     }

@@ -89,6 +89,11 @@ impl ScenarioDraft {
         validate_document(&self.document, path_for_messages)
     }
 
+    /// States the fields whose defaults may change, for a scenario that can be saved.
+    pub fn spell_out(&mut self) {
+        super::spell_out(&mut self.document);
+    }
+
     /// Returns the document, for parts that keep the spelling of a user's input.
     pub fn document_mut(&mut self) -> &mut Value {
         &mut self.document

@@ -4,14 +4,17 @@ use super::names::ScenarioNameTable;
 use super::nodes::first_primary;
 use super::{FieldError, Result, check};
 use crate::scenario::ClusterPlan;
-use crate::scenario::format::ClientGroupSection;
+use crate::scenario::format::ScenarioFile;
 use crate::scenario::plan::{ClientGroup, NodePlan};
-use crate::scenario::string_or_object::ClientPolicySpec;
+use crate::scenario::string_or_object::{ClientPolicySpec, NameList};
 use rebound_client::{ClientSpec, PRESETS, Policy, Workload, WorkloadPace, check_in_cluster};
 use rebound_engine::{Duration, RunLimits, Time};
 use rebound_server::text::no_such;
 use rebound_server::valkey::AddressBook;
 use rebound_server::valkey::codec::KEYS;
+
+/// The library of a group that names none, and that asks neither Sentinels nor a cluster.
+pub(in crate::scenario) const STANDALONE_PRESET: &str = "valkey-go-redirect";
 
 const MAX_CLIENTS: u64 = 100_000;
 /// The maximum number of pending commands, and of connections, of all clients together.
@@ -22,7 +25,7 @@ const MAX_WEIGHT: u64 = 1_000_000;
 /// Resolves the client groups. The limits on clients, open commands, connections and keys apply to
 /// the sum of all groups, and an error names the group that exceeds one.
 pub fn groups(
-    written: &[ClientGroupSection],
+    scenario: &ScenarioFile,
     nodes: &[NodePlan],
     names: &ScenarioNameTable<'_>,
     limits: &RunLimits,
@@ -34,9 +37,9 @@ pub fn groups(
     let mut connections = 0_u64;
     let mut keys = 0_u64;
 
-    for (index, group) in written.iter().enumerate() {
+    for index in 0..scenario.clients.len() {
         let path = format!("clients[{index}]");
-        let resolved = resolve_group(&path, group, nodes, names, limits, cluster)?;
+        let resolved = resolve_group(scenario, index, nodes, names, limits, cluster)?;
 
         let count = u64::from(resolved.count);
         let workload = &resolved.workload;
@@ -76,22 +79,24 @@ pub fn groups(
 /// Resolves one client group. By default it has one client, which connects to the first primary
 /// within the first 100 ms.
 fn resolve_group(
-    path: &str,
-    group: &ClientGroupSection,
+    scenario: &ScenarioFile,
+    index: usize,
     nodes: &[NodePlan],
     names: &ScenarioNameTable<'_>,
     limits: &RunLimits,
     cluster: Option<&ClusterPlan>,
 ) -> Result<ClientGroup> {
+    let path = format!("clients[{index}]");
+    let group = &scenario.clients[index];
     let count = group.count.unwrap_or(1);
     check::between(format!("{path}.count"), count, 1, MAX_CLIENTS)?;
 
-    let mut policy = resolve_policy(
-        &format!("{path}.library"),
-        group.library.as_ref(),
-        cluster,
-        names,
-    )?;
+    let default = ClientPolicySpec {
+        preset: default_preset(scenario, &group.name).to_owned(),
+        overrides: serde_json::Map::new(),
+    };
+    let library = group.library.as_ref().unwrap_or(&default);
+    let mut policy = resolve_policy(&format!("{path}.library"), library, cluster, names)?;
     if let Some(readonly) = group.readonly {
         policy.readonly = readonly;
     }
@@ -130,27 +135,33 @@ fn resolve_group(
     })
 }
 
-/// Returns the preset of a group without a `library`.
-pub fn default_preset(in_cluster: bool) -> &'static str {
-    if in_cluster {
+/// Returns the preset that the group with this name has without a `library`. A group that starts at an
+/// entry of `names` leaves it to that name to follow the Sentinels.
+pub fn default_preset(scenario: &ScenarioFile, group: &str) -> &'static str {
+    let group = scenario.clients.iter().find(|entry| entry.name == group);
+    let start = group.and_then(|group| group.start.as_ref());
+    let is_name = |host: &String| scenario.names.iter().any(|entry| entry.name == *host);
+    let starts_at_name = start.is_some_and(|start| match start {
+        NameList::One(host) => is_name(host),
+        NameList::Several(hosts) => hosts.iter().any(is_name),
+    });
+
+    if scenario.cluster.is_some() {
         "valkey-go-cluster"
+    } else if scenario.sentinel.is_some() && !starts_at_name {
+        "valkey-go-sentinel"
     } else {
-        "valkey-go-redirect"
+        STANDALONE_PRESET
     }
 }
 
-/// Returns the chosen preset, or else the default one, with the scenario's changes applied.
+/// Returns the chosen preset with the scenario's changes applied.
 fn resolve_policy(
     path: &str,
-    choice: Option<&ClientPolicySpec>,
+    choice: &ClientPolicySpec,
     cluster: Option<&ClusterPlan>,
     names: &ScenarioNameTable<'_>,
 ) -> Result<Policy> {
-    let default = ClientPolicySpec {
-        preset: default_preset(cluster.is_some()).to_owned(),
-        overrides: serde_json::Map::new(),
-    };
-    let choice = choice.unwrap_or(&default);
     let Some(preset) = rebound_client::preset(&choice.preset) else {
         let names: Vec<&str> = PRESETS.iter().map(|preset| preset.name).collect();
         return Err(FieldError::new(

@@ -24,12 +24,14 @@ mod process;
 mod raw_commands;
 mod real;
 mod reshard;
+mod run_length;
 mod sentinel;
 mod timeline;
 mod zones;
 
 pub use self::access::is_access_setting;
 pub(super) use self::check::require_identifier;
+pub(super) use self::clients::STANDALONE_PRESET;
 pub use self::clients::default_preset;
 pub use self::names::MAX_NODES;
 pub(super) use self::network::is_default_latency;
@@ -39,6 +41,7 @@ pub use self::real::refusal as server_config_refusal;
 use self::names::ScenarioNameTable;
 use self::timeline::ActionResolveContext;
 use super::check_config::ChecksConfig;
+use super::defaults::DEFAULT_VERSION;
 use super::dns::DnsPlan;
 use super::error::FieldError;
 use super::format::{RunBudgetSection, RunPhasesSection, ScenarioFile};
@@ -70,14 +73,36 @@ pub fn plan(
     (hash, written): (u128, Value),
 ) -> Result<Plan> {
     let written = Arc::new(written);
+    let plan = plan_around_steps(scenario, path, (hash, &written))?;
+    match run_length::phases_around_recovery(&plan) {
+        Some(longer) => plan_with_phases(scenario, path, (hash, written), &longer),
+        None => Ok(plan),
+    }
+}
+
+/// Returns the limits of the shortest run that holds the steps of `plan`, unless its scenario states
+/// the end of the load.
+pub(super) fn limits_around_steps(plan: &Plan) -> Option<RunLimits> {
+    if plan.document.phases.load_until.is_some() {
+        return None;
+    }
+    let shortest = plan_around_steps(&plan.document, &plan.path, (plan.hash, &plan.written));
+    Some(shortest.ok()?.limits)
+}
+
+/// Resolves a scenario whose omitted phases are just long enough for its steps.
+fn plan_around_steps(
+    scenario: &Arc<ScenarioFile>,
+    path: &str,
+    (hash, written): (u128, &Arc<Value>),
+) -> Result<Plan> {
     let resolve = |phases: &RunPhasesSection| {
-        plan_with_phases(scenario, path, (hash, Arc::clone(&written)), phases)
+        plan_with_phases(scenario, path, (hash, Arc::clone(written)), phases)
     };
     let mut phases = lifecycle::phases(scenario);
 
-    // A scenario that fits the default phases keeps them, and with them its traces.
     let plan = resolve(&phases).or_else(|error| {
-        phases = lifecycle::phases_around_faults(scenario, &written, &phases).ok_or(error)?;
+        phases = lifecycle::phases_around_faults(scenario, written, &phases).ok_or(error)?;
         resolve(&phases)
     })?;
 
@@ -96,7 +121,7 @@ fn plan_with_phases(
     phases: &RunPhasesSection,
 ) -> Result<Plan> {
     check::scenario_name(&scenario.name)?;
-    let default = VersionName("8.0.0-rc1".into());
+    let default = VersionName(DEFAULT_VERSION.into());
     let version = names::version("version", scenario.version.as_ref().unwrap_or(&default))?;
     let limits = resolve_limits(phases)?;
 
@@ -108,7 +133,7 @@ fn plan_with_phases(
     cluster::check_no_failover(scenario, &nodes, version)?;
     cluster::record_hostnames(scenario, &names, &mut addresses)?;
     let network = network::network(&scenario.network, &names)?;
-    let groups = clients::groups(&scenario.clients, &nodes, &names, &limits, cluster.as_ref())?;
+    let groups = clients::groups(scenario, &nodes, &names, &limits, cluster.as_ref())?;
     if cluster.is_some() {
         cluster::check_triggers(&scenario.timeline)?;
     }
@@ -156,6 +181,7 @@ fn plan_with_phases(
         groups,
         is_on_request: scenario.on_request,
         password: scenario.password.clone(),
+        client_secret: None,
         sentinel,
         limits,
         choices: scenario.choices.clone().map(Arc::new),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{FieldError, Result, check, names};
 use crate::scenario::ProxyHealthCheck;
+use crate::scenario::defaults::DEFAULT_SAVE_POINTS;
 use crate::scenario::format::{NodeSection, RestartRole, ScenarioFile};
 use crate::scenario::identity::NO_VOLUME;
 use crate::scenario::plan::NodePlan;
@@ -27,7 +28,7 @@ pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
     let mut nodes = Vec::with_capacity(written.len());
     for (index, node) in written.iter().enumerate() {
         let path = format!("nodes[{index}]");
-        nodes.push(NodePlan {
+        let mut plan = NodePlan {
             name: node.name.clone(),
             replica_of: primary_of(&path, node, written, &ids)?,
             version: match &node.version {
@@ -35,7 +36,19 @@ pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
                 None => None,
             },
             config: resolve_config(&format!("{path}.config"), &shared, node.config.as_ref())?,
-        });
+        };
+
+        // A `save` of `server_config` replaces the default too.
+        let mut settings = scenario
+            .server_config
+            .keys()
+            .chain(node.server_config.keys());
+        let states_save =
+            plan.config.save.is_some() || settings.any(|name| name.eq_ignore_ascii_case("save"));
+        if !states_save && plan.config.persistence != Persistence::None {
+            plan.config.save = DEFAULT_SAVE_POINTS.parse().ok();
+        }
+        nodes.push(plan);
     }
 
     check_no_cycles(&nodes)?;

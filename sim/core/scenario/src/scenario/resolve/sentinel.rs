@@ -57,6 +57,7 @@ pub fn sentinel(
     Ok(SentinelPlan {
         count: count as u8,
         config,
+        has_servers_version: written.version.is_none(),
         primary,
         new: written.new,
     })
@@ -263,9 +264,10 @@ fn parse_monitor_arguments(
     Ok(SentinelCommand::Monitor(address, quorum))
 }
 
-/// Requires a release that has `SENTINEL FAILOVER … COORDINATED`.
+/// Requires that a release which the scenario names has `SENTINEL FAILOVER … COORDINATED`. Otherwise
+/// the run decides, and Sentinels that are too old reject the command.
 pub(super) fn check_coordinated(path: &str, sentinels: &SentinelPlan) -> Result<()> {
-    if sentinels.config.release.coordinates() {
+    if sentinels.has_servers_version || sentinels.config.release.coordinates() {
         return Ok(());
     }
     Err(FieldError::new(

@@ -82,13 +82,18 @@ fn every_shipped_scenario_loads() {
 #[test]
 fn a_scenario_of_a_few_lines_has_sensible_defaults() {
     let plan = parse_value(&base()).expect("right");
-    assert_eq!(plan.version.name, "8.0.0-rc1");
+    assert_eq!(plan.version.name, "9.1");
     assert_eq!(plan.addresses.text(Addr(1)), "new:6379");
     assert_eq!(plan.nodes[1].replica_of, Some(NodeId(0)));
     assert_eq!(plan.groups[0].start, [Addr(0)]);
     assert_eq!(plan.limits.heal_at, Time::ZERO + Duration::secs(5));
-    assert_eq!(plan.limits.load_until, Time::ZERO + Duration::secs(8));
-    assert_eq!(plan.limits.deadline, Time::ZERO + Duration::secs(38));
+    assert!(
+        plan.limits.load_until > plan.limits.heal_at + plan.checks.orphaned_replica.allowed_for
+    );
+    assert_eq!(
+        plan.limits.deadline,
+        plan.limits.load_until + Duration::secs(30)
+    );
     assert_eq!(plan.tie_break, TieBreak::Fifo);
     assert_eq!(plan.network.profiles.len(), 1);
     assert!(plan.checks.bounce.enabled);

@@ -35,7 +35,9 @@ fn each_field_of_the_library_means_the_same_if_null_and_if_omitted() {
         for field in fields {
             let (parent, key) = field.rsplit_once('/').unwrap();
             let is_action = parent.ends_with("/do");
-            if is_action || !tried.insert(field.replace(char::is_numeric, "")) {
+            let is_switch = ["/sentinel", "/cluster", "/dns", "/choices"].contains(&&*field)
+                || key == "health_check";
+            if is_action || is_switch || !tried.insert(field.replace(char::is_numeric, "")) {
                 continue;
             }
 
@@ -111,17 +113,4 @@ fn null_hides_no_mistake() {
         let error = parse_value(&document).expect_err(field).to_string();
         assert!(error.contains(expected), "{error}");
     }
-}
-
-#[test]
-fn an_empty_section_gets_a_warning_unless_the_other_one_is_used() {
-    let warnings = |sections: &str| {
-        let text = format!("name: s\nnodes: [{{name: a}}]\n{sections}");
-        parse(&text, "s.yaml").unwrap().empty_section_warnings()
-    };
-
-    assert!(warnings("sentinel:")[0].contains("`sentinel: {}`"));
-    assert!(warnings("cluster: null")[0].contains("`cluster: {}`"));
-    assert!(warnings("sentinel: {}\ncluster:").is_empty());
-    assert!(warnings("").is_empty());
 }

@@ -107,7 +107,7 @@ fn the_schema_describes_the_format() {
     for part in [
         "Whose replica",
         "valkey-go",
-        "8.0.0-rc1",
+        "9.1",
         "repl-timeout",
         "restart_after",
     ] {

@@ -78,7 +78,7 @@ fn mistakes_in_a_layout_name_their_field() {
     for (cluster, expected) in [
         (
             json!({"shards": 0}),
-            "cluster.shards: expected a number from 1 to 2000",
+            "cluster.shards: found 0, expected a whole number from 1 to 2000",
         ),
         (
             json!({"shards": 667, "replicas": 2}),
@@ -86,11 +86,11 @@ fn mistakes_in_a_layout_name_their_field() {
         ),
         (
             json!({"shards": 3, "replicas": "2"}),
-            "cluster.replicas: expected a number",
+            "cluster.replicas: found string \"2\", expected a whole number",
         ),
         (
             json!({"shards": 3, "zones": 27}),
-            "cluster.zones: expected a number from 1 to 26, or",
+            "cluster.zones: found 27, expected a whole number from 1 to 26, or",
         ),
         (
             json!({"shards": 3, "zones": ["a", "a"]}),

@@ -42,7 +42,7 @@ pub struct Config {
     pub appendonly: bool,
     /// `appendfsync`.
     pub appendfsync: AppendFsync,
-    /// `save`. Unless it is set, a server saves at `SHUTDOWN` but not periodically.
+    /// `save`. In a scenario, the default is Valkey's: `3600 1 300 100 60 10000`.
     pub save: Option<SavePointList>,
     /// `replica-serve-stale-data`.
     pub replica_serve_stale_data: bool,

@@ -87,9 +87,12 @@ impl PersistenceState {
         self.child = None;
     }
 
-    /// Resets the counters if `config` has no rule that reads them.
+    /// Resets the counters if `config` has no rule that reads them during a search, which spans less
+    /// than a minute.
     pub(super) fn canonicalize(&mut self, config: &Config) {
-        if !config.appendonly && config.save.is_none() && self.child.is_none() {
+        let mut points = config.save.iter().flat_map(|points| &points.0);
+        let saves_soon = points.any(|point| point.seconds < 60);
+        if !config.appendonly && !saves_soon && self.child.is_none() {
             *self = PersistenceState::default();
         }
     }

@@ -9,6 +9,7 @@ const UNIFORM: UnguidedTiming = Some(FaultTimingStrategy::Anywhere);
 
 const SCENARIO: &str = r#"{
     "name": "small",
+    "version": "8.0.0-rc1",
     "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
     "clients": [{"name": "app", "count": 2, "library": "warm",
         "workload": {"pace": {"closed": {"workers": 1, "think": "100ms"}}}}],

@@ -16,7 +16,7 @@ mod traits;
 
 use std::collections::BTreeMap;
 
-use rebound_sim::scenario::RestartRole;
+use rebound_sim::scenario::{DEFAULT_SAVE_POINTS, RestartRole};
 use rebound_trial::catalogue::StoppedProcesses;
 
 use crate::concern::ImportWarning;
@@ -37,8 +37,6 @@ use sections::{
 };
 pub use traits::{ServerTraits, TraitDifference, TraitName};
 
-/// The save points of a server whose file has none (`initServerConfig`, 9.1.2, server.c:2342).
-const DEFAULT_SAVE_POINTS: &str = "3600 1 300 100 60 10000";
 /// The zones over which `zone-loss` spreads the processes. The first one fails.
 pub(crate) const ZONES: [&str; 3] = ["a", "b", "c"];
 
@@ -101,7 +99,7 @@ impl DrillServers {
             ));
         }
 
-        // The model's default has no save points, whereas a real server's has.
+        // A saved scenario spells out its save points.
         for node in servers
             .nodes
             .iter_mut()
