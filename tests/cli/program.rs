@@ -74,7 +74,10 @@ impl Lab {
                     r#""warm"}"#,
                     &format!(r#""warm", "workload": {{{pace}}}}}"#),
                 )
-                .replace(r#"-go"}"#, &format!(r#"-go", "workload": {{{pace}}}}}"#));
+                .replace(
+                    r#"-redirect"}"#,
+                    &format!(r#"-redirect", "workload": {{{pace}}}}}"#),
+                );
             assert!(is_lightened(&text), "the layout of {name} has changed");
             lab.write(name, &text);
         }

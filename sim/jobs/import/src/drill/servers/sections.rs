@@ -14,7 +14,6 @@ pub type Settings = Map<String, Value>;
 /// The top level of the scenario, without its clients and its timeline.
 #[derive(Default, Serialize)]
 pub(crate) struct ServerSections {
-    #[serde(rename = "behaviour")]
     pub version: String,
     #[serde(skip_serializing_if = "Settings::is_empty")]
     pub config: Settings,
@@ -71,7 +70,6 @@ pub(crate) struct NodeEntry {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub slots: Option<Vec<String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[serde(rename = "behaviour")]
     pub version: Option<String>,
     #[serde(skip_serializing_if = "Settings::is_empty")]
     pub config: Settings,
