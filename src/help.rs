@@ -77,7 +77,7 @@ const GROUPS: &[(&str, &[&str])] = &[
 
 /// Each example starts with the command that it belongs to.
 const EXAMPLES: &[&str] = &[
-    "audit --server ./patched/valkey-server --baseline ./unstable/valkey-server --max-time 10m",
+    "audit --server ./patched/valkey-server --baseline ./unstable/valkey-server",
     "audit --server src/valkey-server --seeds 0..200 sentinel-classic-crash",
     "drill valkey.conf sentinel.conf --client lettuce",
     "drill compose.yml --cli valkey-cli --max-outage 15s",

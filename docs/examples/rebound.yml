@@ -67,7 +67,6 @@ jobs:
         with:
           binary: .rebound/target/release/rebound
           scenarios: scenarios
-          seeds-per-scenario: 50
           junit: reports/check.xml
           sarif: reports/check.sarif
           html: reports/check.html

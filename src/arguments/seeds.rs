@@ -48,9 +48,10 @@ pub fn parse_seed_range(text: &str) -> Result<SeedRange, String> {
 /// The seed options of a command that can be resumed and sharded.
 #[derive(Args)]
 pub struct SeedArguments {
-    /// The seeds; B is excluded. N means 0..N, and random:N picks N fresh seeds
+    /// The seeds; B is excluded. N means 0..N, and random:N picks N fresh seeds [default: up to
+    /// 1000, by a budget of work]
     #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
-    seeds: SeedRange,
+    seeds: Option<SeedRange>,
     /// Keep a checkpoint in this file, and continue from it if it exists
     #[arg(long, value_name = "FILE")]
     pub resume: Option<PathBuf>,
@@ -61,9 +62,21 @@ pub struct SeedArguments {
 }
 
 impl SeedArguments {
-    /// Calls [`SeedRange::resolve`] with these options.
-    pub fn resolve(&self) -> Result<(Seeds, Option<Seeds>), Failure> {
-        self.seeds.resolve(self.shard, self.resume.as_deref())
+    /// Returns the range of `--seeds`, without regard to shards.
+    pub fn given(&self) -> Option<Seeds> {
+        self.seeds.as_ref().map(|range| range.seeds.clone())
+    }
+
+    /// Calls [`SeedRange::resolve`] for `--seeds`, or else for the `default` sample.
+    pub fn resolve(
+        &self,
+        default: impl FnOnce() -> Seeds,
+    ) -> Result<(Seeds, Option<Seeds>), Failure> {
+        let range = self.seeds.clone().unwrap_or_else(|| SeedRange {
+            seeds: default(),
+            is_random: false,
+        });
+        range.resolve(self.shard, self.resume.as_deref())
     }
 }
 

@@ -19,7 +19,7 @@ use crate::arguments::{
 use crate::commands::versions::rules::describe_change;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
-use crate::render::text::format::{count, grouped, wrap, wrapped_row};
+use crate::render::text::format::{count, detection_limit, grouped, wrap, wrapped_row};
 use crate::render::text::own_versions;
 
 /// Arguments of `rebound bisect`.
@@ -27,9 +27,10 @@ use crate::render::text::own_versions;
 pub struct Arguments {
     /// A scenario file, or the name of a built-in scenario
     scenario: PathBuf,
-    /// The seeds to run under each version; B is excluded
-    #[arg(long, value_name = "A..B", value_parser = parse_seed_range, default_value = "0..20")]
-    seeds: SeedRange,
+    /// The seeds to run under each version; B is excluded [default: the first block of 20 that has
+    /// the finding, within a budget of work]
+    #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
+    seeds: Option<SeedRange>,
     /// Only this seed
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     seed: Option<u64>,
@@ -58,20 +59,26 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     );
 
     let title = plan.name.clone();
-    let seeds = match arguments.seed {
+    let given = match arguments.seed {
         Some(u64::MAX) => return Err(Failure::usage("--seed: expected a seed below 2^64-1")),
-        Some(seed) => Seeds(seed..seed + 1),
-        None => arguments.seeds.seeds.clone(),
+        Some(seed) => Some(Seeds(seed..seed + 1)),
+        None => arguments.seeds.clone().map(|range| range.seeds),
     };
-    let options = BisectOptions {
+    let is_default = given.is_none();
+    let mut options = BisectOptions {
+        seeds: given.unwrap_or_else(|| BisectOptions::default_seeds(&plan, behaviour)),
         plan,
         version: behaviour,
-        seeds,
         check: arguments.check,
         threads: arguments.jobs.threads(),
     };
 
-    let report = out.with_spinner(&title, || rebound_batch::bisect(&options))?;
+    let report = out.with_spinner(&title, || {
+        if is_default {
+            options.narrow_seeds()?;
+        }
+        rebound_batch::bisect(&options)
+    })?;
     out.report(&report, |out| text(out, &report, &options, &suggest))?;
 
     // `same` is the signature of the finding, and is missing if no run has one.
@@ -87,7 +94,13 @@ fn text(out: &Output, report: &BisectReport, options: &BisectOptions, suggest: &
     let seeds = &options.seeds;
     let under = format!("{} under {}", report.scenario, report.under.version);
     let Some(same) = &report.same else {
-        return format!("{under}, seeds {seeds}: nothing found\n");
+        let mut text = format!("{under}, seeds {seeds}: nothing found\n");
+        if let Some(limit) = detection_limit(report.seeds - report.under.inconclusive)
+            && !out.quiet()
+        {
+            text += &wrap(&limit, "");
+        }
+        return text;
     };
     let mut text = format!("{under}, seeds {seeds}: {same}\n");
     if out.quiet() {

@@ -5,7 +5,9 @@ use std::ops::ControlFlow;
 use indicatif::{HumanDuration, ProgressBar};
 use rebound_batch::audit::{AuditOptions, AuditProgress, AuditResult};
 use rebound_batch::benchmark::{BenchmarkOptions, BenchmarkReport};
-use rebound_batch::cause::{DelaySearchProgress, RootCauseOptions, RootCauseReport, cause};
+use rebound_batch::cause::{
+    DelayConclusion, DelaySearchProgress, RootCauseOptions, RootCauseReport, cause,
+};
 use rebound_batch::check::RegressionCheckProgress;
 use rebound_batch::compare::{CompareProgress, CompareResult};
 use rebound_batch::swarm::FaultSearchResult;
@@ -24,6 +26,7 @@ use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::{Output, print_message};
 use crate::render::text::format::{count, rate};
+use crate::writer;
 
 mod minutely;
 mod test;
@@ -37,7 +40,11 @@ pub fn sweep(options: &SweepOptions, out: &Output) -> Result<SweepResult, Failur
     interrupts::enable_graceful_stop()?;
     let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
     let mut observer = ProgressBarUpdater::new(bar, &show_seeds);
-    Ok(rebound_batch::sweep(options, &mut observer)?)
+    let result = rebound_batch::sweep(options, &mut observer)?;
+    if result.report.seeds.done < options.seeds.count() {
+        writer::mark_unfinished();
+    }
+    Ok(result)
 }
 
 /// Runs a swarm search. The first Ctrl-C stops it after the seeds in progress.
@@ -45,7 +52,11 @@ pub fn swarm(options: &FaultSearchOptions, out: &Output) -> Result<FaultSearchRe
     interrupts::enable_graceful_stop()?;
     let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
     let mut observer = ProgressBarUpdater::new(bar, &show_seeds);
-    Ok(rebound_batch::swarm(options, &mut observer))
+    let result = rebound_batch::swarm(options, &mut observer);
+    if !result.complete {
+        writer::mark_unfinished();
+    }
+    Ok(result)
 }
 
 /// Runs an audit. The first Ctrl-C returns the results so far.
@@ -132,17 +143,21 @@ pub fn benchmark(
     let lines = MinutelyLines::new(out);
     let total_runs = options.seeds.count() as f64 * options.cases.len() as f64;
 
-    let show = |bar: &ProgressBar, seeds: &u64| {
+    let show = |bar: &ProgressBar, (seeds, work): &(u64, u64)| {
         let status = format!("{} on each build", count(*seeds, "run"));
         lines.update(bar.elapsed(), &status);
         bar.set_message(status);
 
-        // The benchmark ends with its time or its seeds, so the bar shows whichever is further.
+        // The benchmark ends with its time, its work or its seeds, so the bar shows the furthest.
         let share_of_time = options
             .max_time
             .map_or(0.0, |limit| bar.elapsed().div_duration_f64(limit));
+        let share_of_work = options
+            .max_work
+            .map_or(0.0, |limit| *work as f64 / limit as f64);
         let share_of_runs = *seeds as f64 / total_runs;
-        let percent = (100.0 * share_of_time.max(share_of_runs)).min(100.0);
+        let share = share_of_time.max(share_of_work).max(share_of_runs);
+        let percent = (100.0 * share).min(100.0);
         (0, percent as u64)
     };
 
@@ -185,7 +200,12 @@ pub fn delays(options: &RootCauseOptions, out: &Output) -> Result<RootCauseRepor
 
     let bar = out.progress(100, "{bar:24} {percent}%  {msg}  {elapsed}");
     let mut observer = ProgressBarUpdater::new(bar, &show);
-    Ok(cause(options, &mut observer)?)
+    let report = cause(options, &mut observer)?;
+    let conclusion = report.delays.as_ref().map(|delays| delays.conclusion);
+    if conclusion == Some(DelayConclusion::OutOfTime) {
+        writer::mark_unfinished();
+    }
+    Ok(report)
 }
 
 /// Minimises a run. The first Ctrl-C returns the smallest run so far.
@@ -210,7 +230,11 @@ pub fn shrink(options: &ShrinkOptions, out: &Output) -> Result<ShrinkReport, Fai
     };
     let template = "{spinner} {pos} runs tried  {msg}";
     let mut observer = ProgressBarUpdater::new(out.progress(0, template), &show);
-    Ok(rebound_batch::shrink(options, &mut observer)?)
+    let report = rebound_batch::shrink(options, &mut observer)?;
+    if !report.complete {
+        writer::mark_unfinished();
+    }
+    Ok(report)
 }
 
 /// Runs the model checker. The first Ctrl-C returns the results so far.

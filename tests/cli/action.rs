@@ -293,10 +293,6 @@ fn the_action_names_what_is_missing() {
             &[("command", "sweep"), ("seeds", "0..2")][..],
             "The input scenario is missing",
         ),
-        (
-            &[("command", "sweep"), ("scenario", CLEAN)],
-            "The input seeds is missing",
-        ),
         (&[("scenario", CLEAN)], "expected command: sweep"),
         (
             &[("command", "run")],

@@ -24,8 +24,8 @@ use crate::progress;
 use crate::render::ci::CiReport;
 use builds::BuildArguments;
 
-/// The length of an audit without `--seeds` and `--max-time`.
-const DEFAULT_TIME: Duration = Duration::from_secs(600);
+/// The seeds without `--seeds` and `--max-time`. Each has a bounded number of small runs.
+const DEFAULT_SEEDS: Seeds = Seeds(0..200);
 
 /// The folder for the scenarios of findings, unless `--keep` names another.
 pub const DEFAULT_FOLDER: &str = "rebound-audit";
@@ -47,11 +47,10 @@ pub struct Arguments {
           conflicts_with_all = ["scenarios", "max_time", "resume", "shard"])]
     suite_only: bool,
     /// Stop the search after this much wall time, of which up to a fifth is reserved for shrinking
-    /// [default: 10m, or no limit with --seeds]
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<Duration>,
-    /// Search these seeds, which gives the same result every time; each is a few runs of one
-    /// setup. N means 0..N, and random:N picks N fresh seeds
+    /// Search these seeds; each is a few runs of one setup. N means 0..N, and random:N picks N
+    /// fresh seeds [default: 0..200, or no limit with --max-time]
     #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
     seeds: Option<SeedRange>,
     /// Stop at the first regression
@@ -159,12 +158,11 @@ fn audit_options(arguments: &Arguments) -> Result<AuditOptions, Failure> {
     }
     options.scenarios = scenarios;
 
-    // An audit without a seed range needs a time limit in order to end.
     options.max_time = arguments.max_time;
-    if options.max_time.is_none() && seeds.is_none() {
-        options.max_time = Some(DEFAULT_TIME);
-    }
     options.seeds = seeds;
+    if options.max_time.is_none() {
+        options.seeds.get_or_insert(DEFAULT_SEEDS);
+    }
     options.part_of = part_of.flatten();
     if arguments.suite_only {
         // An empty range leaves only the suite to run.

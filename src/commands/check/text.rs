@@ -10,7 +10,7 @@ use rebound_sim::scenario::escape;
 use super::keep_advice::KeepAdvice;
 use crate::output::{Output, Style};
 use crate::render::report::check_heading;
-use crate::render::text::format::{check_totals, count};
+use crate::render::text::format::{check_totals, count, detection_limit};
 use crate::render::text::retest;
 use crate::render::text::summary::paragraph;
 
@@ -104,6 +104,12 @@ pub fn text(
 
     text.push_str(&check_totals(&report.totals));
     text.push('\n');
+    if let Some(limit) = report.smallest_clean_sample.and_then(detection_limit)
+        && !out.quiet()
+    {
+        text += &paragraph(&limit, "");
+    }
+
     let still_flagged = report.items.iter().filter(|item| is_still_flagged(item));
     let still_flagged = still_flagged.count() as u64;
     if still_flagged > 0 && !out.quiet() {

@@ -20,12 +20,13 @@ use crate::arguments::{
 };
 use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, print_warning};
+use crate::output::Output;
 use crate::render::{report, text};
 use crate::{progress, writer};
 
-/// The time of all threads together for each build, unless the user limits the time or the seeds.
-const DEFAULT_TIME: Duration = Duration::from_secs(240);
+/// The events for each build, unless the user limits the time or the seeds. Real servers take about
+/// four processor minutes for them.
+const DEFAULT_WORK: u64 = 100_000_000;
 const DEFAULT_SEEDS: Seeds = Seeds(0..200);
 
 /// The folder for the scenarios that replay commands name, without `--keep`.
@@ -51,8 +52,8 @@ pub struct BenchmarkArguments {
     /// that no run executed, and exit with 3 if none was executed
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     diff: Option<PathBuf>,
-    /// Start no further seed after this much wall time; each failover runs at least once [default: 4m for
-    /// each build, divided by --jobs, or no limit with --seeds]
+    /// Start no further seed after this much wall time; each failover runs at least once [default: a
+    /// budget of work, or no limit with --seeds]
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time, conflicts_with = "scenarios", help_heading = HEADING)]
     max_time: Option<Duration>,
     /// Save the scenario of each built-in failover in this folder, for `run`, `replay` and `shrink`
@@ -137,21 +138,11 @@ fn options(arguments: &Arguments) -> Result<BenchmarkOptions, Failure> {
     let builds = builds(arguments, &servers)?;
     let labels = labels(arguments, builds.len())?;
 
-    let threads = arguments.jobs.threads();
-    let parallel_threads = threads.min(rebound_batch::available_threads());
-    let default_time = DEFAULT_TIME.mul_f64(builds.len() as f64 / parallel_threads as f64);
-
     let cases = select(&builds, arguments)?;
-    let (seeds, max_time) = match &arguments.seeds {
-        Some(given) => {
-            let (seeds, _) = given.resolve()?;
-            (seeds, arguments.benchmark.max_time)
-        }
-        None => {
-            let max_time = arguments.benchmark.max_time.unwrap_or(default_time);
-            (DEFAULT_SEEDS, Some(max_time))
-        }
-    };
+    let seeds = arguments.seeds.given();
+    let max_time = arguments.benchmark.max_time;
+    let has_own_size = seeds.is_some() || max_time.is_some();
+    let max_work = (!has_own_size).then_some(DEFAULT_WORK * builds.len() as u64);
 
     let builds = labels
         .into_iter()
@@ -163,18 +154,18 @@ fn options(arguments: &Arguments) -> Result<BenchmarkOptions, Failure> {
     Ok(BenchmarkOptions {
         cases,
         builds: builds.collect(),
-        seeds,
+        stops_when_settled: seeds.is_none(),
+        seeds: seeds.unwrap_or(DEFAULT_SEEDS),
         max_time,
-        stops_when_settled: arguments.seeds.is_none(),
+        max_work,
         max_regression: arguments.benchmark.max_regression,
         patch,
-        threads,
+        threads: arguments.jobs.threads(),
     })
 }
 
 /// Rejects the options of `rebound compare` that the benchmark lacks.
 fn check_options(arguments: &Arguments) -> Result<(), Failure> {
-    let seeds = arguments.seeds.as_ref();
     let unsupported = [
         (arguments.suggest, "--suggest"),
         (arguments.vary.is_some(), "--vary"),
@@ -182,10 +173,7 @@ fn check_options(arguments: &Arguments) -> Result<(), Failure> {
         (arguments.programs.is_given(), "a program"),
         (arguments.servers.keeps_logs(), "--logs"),
         (arguments.table.table == TableFormat::Csv, "--table csv"),
-        (
-            seeds.is_some_and(|seeds| seeds.resume.is_some()),
-            "--resume",
-        ),
+        (arguments.seeds.resume.is_some(), "--resume"),
     ];
     let Some((_, option)) = unsupported.iter().find(|(is_given, _)| *is_given) else {
         return Ok(());
@@ -221,10 +209,10 @@ fn builds(
         && arguments.benchmark.diff.is_some()
         && old.name == new.name
     {
-        print_warning(&format!(
-            "both servers are the same build, {}; was the patch compiled?",
+        return Err(Failure::usage(format!(
+            "both servers are the same build, {}: compile the patch, or leave out --diff",
             new.name
-        ));
+        )));
     }
     Ok(builds)
 }

@@ -14,8 +14,9 @@ use std::sync::Arc;
 
 use clap::{Args, ValueEnum};
 use itertools::Itertools;
-use rebound_batch::CompareOptions;
 use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison, check_versions};
+use rebound_batch::sample::SampleBudget;
+use rebound_batch::{CompareOptions, Seeds};
 use rebound_sim::results::WriteCounts;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -34,9 +35,11 @@ use crate::render::text::programs;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
 use crate::{progress, writer};
 
+/// The fewest seeds of a default sample.
+const MIN_SEEDS: u64 = 10;
+
 /// Arguments of `rebound compare`.
 #[derive(Args)]
-#[command(mut_arg("seeds", |seeds| seeds.required(false)))]
 pub struct Arguments {
     /// Scenario files or built-in names [default: the failover benchmark of two builds]
     scenarios: Vec<PathBuf>,
@@ -51,7 +54,7 @@ pub struct Arguments {
     #[arg(long, conflicts_with_all = ["suggest", "vary"])]
     side_by_side: bool,
     #[command(flatten)]
-    seeds: Option<SeedArguments>,
+    seeds: SeedArguments,
     /// The server versions to compare, with any remedies; the first is the baseline [default:
     /// the scenario's version, the newest release, and the remedies that apply]
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
@@ -173,11 +176,6 @@ fn compare_versions(
     names: &[String],
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    let seed_arguments = arguments.seeds.as_ref();
-    // With `--shard`, `part_of` is the whole range, of which `seeds` is one part.
-    let (seeds, part_of) =
-        seed_arguments.map_or(Ok((variants::DEFAULT_SEEDS, None)), SeedArguments::resolve)?;
-    let resume = seed_arguments.and_then(|seeds| seeds.resume.clone());
     let named = if names.is_empty() {
         Vec::new()
     } else {
@@ -189,13 +187,17 @@ fn compare_versions(
     } else {
         named
     };
+
+    let rows = plans.iter().cartesian_product(behaviours.iter().copied());
+    // With `--shard`, `part_of` is the whole range, of which `seeds` is one part.
+    let (seeds, part_of) = arguments.seeds.resolve(|| default_seeds(rows.collect()))?;
     let options = CompareOptions {
         plans,
         versions: behaviours,
         seeds,
         part_of,
         threads: arguments.jobs.threads(),
-        resume,
+        resume: arguments.seeds.resume.clone(),
     };
 
     let result = progress::compare(&options, out)?;
@@ -241,6 +243,10 @@ fn compare_versions(
     } else {
         exit
     })
+}
+
+fn default_seeds(rows: Vec<(&Arc<Plan>, &'static Behaviour)>) -> Seeds {
+    SampleBudget::new(rows.len(), MIN_SEEDS).seeds(rows)
 }
 
 /// Returns the warnings about a scenario, its programs and its results, each once.

@@ -70,7 +70,7 @@ fn next_command(scenario: &ScenarioComparison) -> Option<String> {
     })?;
     Some(format!(
         "rebound run {} --seed {seed} {}",
-        scenario_arguments(&scenario.scenario_path, &scenario.overrides),
+        scenario_arguments(&scenario.scenario_path, &scenario.overrides_to_reproduce()),
         version_options(&column.version)
     ))
 }

@@ -2,18 +2,15 @@
 
 use std::sync::Arc;
 
-use rebound_batch::Seeds;
 use rebound_batch::compare::{CompareReport, ScenarioVariant, compare_variants, suggest};
 use rebound_sim::scenario::{Plan, ScenarioOverride};
 use rebound_sim::valkey::Behaviour;
 
-use super::{Arguments, warnings_of};
-use crate::arguments::{SeedArguments, check_modelled, check_runnable, load_plan};
+use super::{Arguments, default_seeds, warnings_of};
+use crate::arguments::{check_modelled, check_runnable, load_plan};
 use crate::exit::Failure;
 use crate::output::Output;
 use crate::render::text::summary::warnings::SimulatedVersions;
-
-pub const DEFAULT_SEEDS: Seeds = Seeds(0..10);
 
 /// Runs the comparison, and returns its report with the warnings about its scenarios. `versions`
 /// are those that the options select.
@@ -23,15 +20,16 @@ pub fn run(
     out: &Output,
 ) -> Result<(CompareReport, Vec<Vec<String>>), Failure> {
     check_options(arguments, behaviours)?;
-    let seeds = arguments.seeds.as_ref().map(SeedArguments::resolve);
-    let seeds = seeds.transpose()?.map(|(seeds, _)| seeds);
+    let seeds = arguments.seeds.given();
     let variants = scenario_variants(arguments, behaviours.first().copied())?;
     let threads = arguments.jobs.threads();
     let comparison = out.with_spinner(&variants[0].plan.name, || {
         if arguments.suggest {
             suggest(&variants[0], seeds, threads)
         } else {
-            compare_variants(&variants, &seeds.unwrap_or(DEFAULT_SEEDS), threads)
+            let rows = variants.iter().map(|row| (&row.plan, row.version));
+            let seeds = seeds.unwrap_or_else(|| default_seeds(rows.collect()));
+            compare_variants(&variants, &seeds, threads)
         }
     })?;
     let warnings = (variants.iter().zip(&comparison.scenarios)).map(|(variant, scenario)| {
@@ -59,7 +57,7 @@ fn check_options(arguments: &Arguments, versions: &[&Behaviour]) -> Result<(), F
         )
     } else if versions.len() > 1 {
         "runs under one version: expected one name in --versions, or one --server PATH".to_owned()
-    } else if (arguments.seeds.as_ref()).is_some_and(|seeds| seeds.resume.is_some()) {
+    } else if arguments.seeds.resume.is_some() {
         "keeps no checkpoint: leave out --resume and --shard".to_owned()
     } else if arguments.servers.keeps_logs() {
         "runs each seed several times, so its logs would overwrite each other: use --logs with \

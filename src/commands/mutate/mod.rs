@@ -5,7 +5,7 @@ mod text;
 use std::path::PathBuf;
 
 use clap::Args;
-use rebound_batch::{MutateOptions, MutateReport, RegressionCheckOptions, Seeds};
+use rebound_batch::{MutateOptions, MutateReport};
 use rebound_sim::scenario::defect_named;
 use rebound_sim::valkey::InjectedDefect;
 
@@ -23,9 +23,9 @@ pub struct Arguments {
     /// Scenario files or built-in names
     #[arg(required = true)]
     scenarios: Vec<PathBuf>,
-    /// The seeds; B is excluded [default: those of `rebound check`]
-    #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
-    seeds: Option<SeedRange>,
+    /// The seeds; B is excluded
+    #[arg(long, value_name = "A..B", value_parser = parse_seed_range, default_value = "0..20")]
+    seeds: SeedRange,
     #[command(flatten)]
     version: VersionAndSetArguments,
     /// Inject only these defects, such as pause-lifted-early
@@ -36,7 +36,6 @@ pub struct Arguments {
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let default_seeds = Seeds(0..RegressionCheckOptions::SEEDS_PER_SCENARIO);
     let defects = match arguments.broken[..] {
         [] => InjectedDefect::ALL.to_vec(),
         _ => arguments.broken.clone(),
@@ -51,10 +50,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             &[],
         )?,
         version: arguments.version.find()?,
-        seeds: arguments
-            .seeds
-            .clone()
-            .map_or(default_seeds, |range| range.seeds),
+        seeds: arguments.seeds.seeds.clone(),
         defects,
         threads: arguments.jobs.threads(),
     };

@@ -149,6 +149,7 @@ pub fn check(
     let (servers, overrides) = target.servers.single_with(&target.overrides)?;
     let options = RegressionCheckOptions {
         seeds_per_scenario,
+        uses_sample_budget: arguments.seeds.is_none(),
         threads: arguments.jobs.threads(),
         subject: CheckSubject {
             servers,

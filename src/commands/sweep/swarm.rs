@@ -12,9 +12,9 @@ use rebound_batch::{FaultSearchOptions, files};
 use rebound_sim::results::{Owner, SweepReport};
 use rebound_sim::scenario::scenario_arguments;
 
-use super::Arguments;
 use super::finished::FinishedSweep;
 use super::text::{render_warnings, summary};
+use super::{Arguments, default_seeds};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
@@ -53,7 +53,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         files::prepare_folder(folder)?;
     }
 
-    let (seeds, _) = arguments.seeds.resolve()?;
+    let (seeds, _) = arguments.seeds.resolve(|| default_seeds(&plan, version))?;
     let options = FaultSearchOptions {
         version,
         plan,
@@ -67,7 +67,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let result = progress::swarm(&options, out)?;
     let report = &result.report;
     if let Some(folder) = &swarm.keep {
-        save_finds(&report.finds, folder, result.complete)?;
+        save_finds(&report.finds, folder)?;
     }
 
     let mut seeds = options.seeds.clone();
@@ -89,10 +89,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let printed = if result.failure.is_some() && report.sweep.seeds.done == 0 {
         Ok(())
     } else {
-        out.report(report, |out| {
-            text(out, arguments, &finished, report, result.complete)
-        })
-        .and_then(|()| out.flush())
+        out.report(report, |out| text(out, arguments, &finished, report))
+            .and_then(|()| out.flush())
     };
     match result.failure {
         Some(failure) => Err(save_failure(failure, swarm.keep.as_deref(), &finished)),
@@ -126,34 +124,15 @@ fn save_failure(
     run.error.into()
 }
 
-fn save_finds(
-    finds: &[FaultSearchFinding],
-    folder: &Path,
-    is_complete: bool,
-) -> Result<(), Failure> {
+fn save_finds(finds: &[FaultSearchFinding], folder: &Path) -> Result<(), Failure> {
     for find in finds {
         files::prepare_folder(&folder.join(find.folder()))?;
         for way in &find.ways {
-            let path = saved_path(folder, find, way, is_complete);
+            let path = folder.join(find.path(way));
             writer::write(&path, OutputKind::Reproducer, way.text())?;
         }
     }
     Ok(())
-}
-
-/// Returns the file of one set of faults that triggers a finding.
-fn saved_path(
-    folder: &Path,
-    find: &FaultSearchFinding,
-    way: &MinimalFaultSet,
-    is_complete: bool,
-) -> PathBuf {
-    let path = folder.join(find.path(way));
-    if is_complete {
-        path
-    } else {
-        writer::path_of_stopped_search(&path, &way.text())
-    }
 }
 
 /// Rejects the sweep options that a search does not support.
@@ -193,7 +172,6 @@ fn text(
     arguments: &Arguments,
     finished: &FinishedSweep<'_>,
     report: &FaultSearchReport,
-    is_complete: bool,
 ) -> String {
     let mut text = format!(
         "{} under {}, searched with seeds {}: {}\n",
@@ -230,7 +208,7 @@ fn text(
         text.push_str(&render_coverage(out, &report.coverage));
     }
     if !report.finds.is_empty() {
-        text.push_str(&render_commands(&ranked, arguments, finished, is_complete));
+        text.push_str(&render_commands(&ranked, arguments, finished));
     }
     text
 }
@@ -285,7 +263,6 @@ fn render_commands(
     finds: &[(Owner, &FaultSearchFinding)],
     arguments: &Arguments,
     finished: &FinishedSweep<'_>,
-    is_complete: bool,
 ) -> String {
     let mut text = "\n".to_owned();
     match &arguments.swarm.keep {
@@ -296,7 +273,7 @@ fn render_commands(
                 .iter()
                 .filter_map(|(_, find)| Some((find, find.ways.first()?)))
             {
-                let path = saved_path(folder, find, way, is_complete);
+                let path = writer::written_path(&folder.join(find.path(way)));
                 let path = finished.arguments_of_variant(&path);
                 text.push_str(&format!(
                     "rebound run {path} --seed {}{}\n",

@@ -477,6 +477,18 @@ pub fn share(part: u64, whole: u64) -> String {
     }
 }
 
+/// Says how rare a finding can be that `runs` runs have not shown. By the rule of three, they show a
+/// more frequent one with a probability of 95%. A handful of runs bounds nothing.
+pub fn detection_limit(runs: u64) -> Option<String> {
+    if runs < 10 {
+        return None;
+    }
+    let rarity = grouped(runs / 3);
+    Some(format!(
+        "A finding in fewer than 1 of {rarity} runs could have been missed."
+    ))
+}
+
 /// Formats counts such as `READONLY 3, UNBLOCKED 1`, most frequent first.
 pub fn counts(counts: &BTreeMap<String, u64>) -> String {
     if counts.is_empty() {

@@ -20,8 +20,12 @@ use crate::error::Error;
 use crate::own_versions::OwnVersions;
 use crate::panics::try_run;
 use crate::pool::{Pool, ResultOrder, StopFlag};
+use crate::sample::SampleBudget;
 use crate::seeds::Seeds;
 use crate::selected_finding::select_finding;
+
+/// The seeds that each behaviour runs by default.
+const BLOCK_SEEDS: u64 = 20;
 
 /// The options of [`bisect`].
 #[derive(Clone, Debug)]
@@ -37,6 +41,33 @@ pub struct BisectOptions {
     pub check: Option<CheckId>,
     /// The number of worker threads.
     pub threads: usize,
+}
+
+impl BisectOptions {
+    /// Returns the default sample, in which [`narrow_seeds`](Self::narrow_seeds) looks for a finding.
+    pub fn default_seeds(plan: &Arc<Plan>, version: &'static Behaviour) -> Seeds {
+        SampleBudget::new(1, BLOCK_SEEDS).seeds([(plan, version)])
+    }
+
+    /// Keeps only the first block of seeds that has a finding, if one has. A bisection tries dozens
+    /// of behaviours, which cannot each run a whole sample.
+    ///
+    /// # Errors
+    /// If the model panics.
+    pub fn narrow_seeds(&mut self) -> Result<(), Error> {
+        let pool = Pool::new(self.threads, ResultOrder::OfJobs);
+        for first in self.seeds.0.clone().step_by(BLOCK_SEEDS as usize) {
+            let block = BisectOptions {
+                seeds: Seeds(first..self.seeds.0.end.min(first + BLOCK_SEEDS)),
+                ..self.clone()
+            };
+            if let (Some(_), _) = find_first(&block, &pool)? {
+                *self = block;
+                break;
+            }
+        }
+        Ok(())
+    }
 }
 
 /// The versions, rules and remedies that fix or introduce a finding: `rebound bisect --format

@@ -1,6 +1,7 @@
 //! Runs a drill in each of its positions and with several seeds, to find its worst case.
 
 use itertools::Itertools;
+use rebound_batch::sample::work_of_run;
 use rebound_batch::{Error, trials};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
@@ -9,7 +10,7 @@ use rebound_view::count;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::settings::{FIRST_SEED, RehearsalSettings, SECOND};
+use crate::settings::{FIRST_SEED, RehearsalSettings};
 
 /// The seeds after which a drill ends if they agree. The pods of a rollout race with the failover,
 /// which a few seeds can all miss, so it never ends early.
@@ -21,8 +22,6 @@ const ROLLOUT_SEEDS: u64 = 20;
 const MAX_EVENTS: u64 = 6_000_000;
 /// The events for each position after which a drill is content with its first few seeds.
 const BRIEF_EVENTS: u64 = 400_000;
-/// The events that take as long as one virtual second of one real process.
-const EVENTS_PER_REAL_SECOND: u64 = 4_000;
 
 /// One run of a drill.
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
@@ -79,15 +78,8 @@ impl DrillSample {
                 settings.check_interrupt()?;
                 let seed = FIRST_SEED + done;
                 let measured = trials::measure(trial, seed)?;
-
-                // Real servers add a cost for each process and virtual second, expressed in events.
-                let processes = (trial.plan.nodes.len() + trial.plan.sentinels().count()) as u64;
-                let rate = trial
-                    .version
-                    .binaries()
-                    .map_or(0, |_| processes * EVENTS_PER_REAL_SECOND);
                 for run in &measured.runs {
-                    events += run.report.events + run.report.virtual_ns / SECOND * rate;
+                    events += work_of_run(&trial.plan, trial.version, &run.report);
                 }
 
                 let harm = measured.figures.clone();

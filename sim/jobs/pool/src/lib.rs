@@ -2,7 +2,7 @@
 //!
 //! - [`run_spec`] executes one run, and [`verify`] checks that it is deterministic.
 //! - [`pool`] runs many on threads, each with its own world, and [`panics`] catches their panics.
-//! - [`sweep()`] sums the runs of a range of [`seeds`].
+//! - [`sweep()`] sums the runs of a range of [`seeds`], whose default size [`sample`] decides.
 //! - [`checkpoint`] saves the results of a job so far, through [`files`].
 //! - [`sinks`] measure a run from its events.
 
@@ -15,6 +15,7 @@ pub mod panics;
 pub mod pool;
 mod ranges;
 pub mod run_spec;
+pub mod sample;
 pub mod seeds;
 mod shard;
 pub mod sinks;

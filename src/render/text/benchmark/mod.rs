@@ -372,7 +372,7 @@ pub fn legend(report: &BenchmarkReport, comparison: &BuildComparison) -> String 
         text += &format!(" The first seed is {}.", report.first_seed);
     }
     if comparison.cases.iter().any(|row| row.result.lacks_seeds()) {
-        text += " For more seeds, raise --max-time or --seeds, or select a --failover.";
+        text += " For more seeds, pass --seeds or --max-time, or select a --failover.";
     }
     escape(&text)
 }

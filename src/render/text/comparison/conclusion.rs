@@ -12,7 +12,7 @@ use rebound_sim::results::{CheckId, VerdictCounts};
 
 use super::harms::{changes_of, describe_changes};
 use super::rows::{ComparisonRow, against_first, change, mean, spread};
-use crate::render::text::format::{count, grouped};
+use crate::render::text::format::{count, detection_limit, grouped};
 use crate::render::text::summary::step_count;
 
 /// A difference below this fraction of the baseline's mean is negligible.
@@ -118,6 +118,11 @@ pub fn conclusion(scenario: &ScenarioComparison, harms: Option<&HarmTable>) -> S
     };
     if let Some(change) = largest_change(scenario) {
         sentences.insert(place, change);
+    }
+
+    let mut verdicts = scenario.versions.iter().map(|column| &column.verdicts);
+    if let Some(clean) = verdicts.find(|verdicts| verdicts.clean == verdicts.total()) {
+        sentences.extend(detection_limit(clean.total()));
     }
     sentences.join(" ")
 }

@@ -17,7 +17,8 @@ use rebound_sim::scenario::QuotedName;
 use rebound_sim::scenario::programs::NO_SCENARIO;
 
 use crate::render::text::format::{
-    RunOrSweepMetrics, count, count_of_cause, counts, grouped, is_inconclusive, share, short_span,
+    RunOrSweepMetrics, count, count_of_cause, counts, detection_limit, grouped, is_inconclusive,
+    share, short_span,
 };
 use crate::render::text::summary::{Abbreviations, bounces, outages, short_time, traffic};
 use crate::render::text::{latency, programs};
@@ -90,7 +91,7 @@ impl SummaryOpening {
 
         let runs = report.verdicts.total();
         let flagged = report.verdicts.flagged;
-        let impact = match (runs, flagged) {
+        let mut impact = match (runs, flagged) {
             (0, _) => "No seed was run.".to_owned(),
             (_, 0) => format!("In {}: {}", count(runs, "run"), totals.describe_impact()),
             (_, _) => format!(
@@ -102,6 +103,12 @@ impl SummaryOpening {
                 totals.describe_impact()
             ),
         };
+        if report.verdicts.clean == runs
+            && let Some(limit) = detection_limit(runs)
+        {
+            impact += &format!(" {limit}");
+        }
+
         SummaryOpening {
             caveats: Self::sweep_caveats(report),
             impact,
@@ -138,6 +145,14 @@ impl SummaryOpening {
             (
                 Cause::UnknownInput,
                 "the scenario's \"unknowns\" may change the result",
+            ),
+            (
+                Cause::MissingDefect,
+                "the model lacks the defect that real servers have: use --server PATH",
+            ),
+            (
+                Cause::Untouched,
+                "no client used what the scenario affected",
             ),
             (
                 Cause::NoCommands,

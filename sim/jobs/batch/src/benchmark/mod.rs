@@ -19,6 +19,7 @@ use serde::Serialize;
 
 use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
+use crate::sample::work_of_run;
 use crate::{Error, ProgressListener, Seeds};
 
 pub use reach::{PatchReach, WatchedPatch};
@@ -29,6 +30,10 @@ const FIRST_SEEDS: usize = 2;
 /// A settled case stops at a multiple of this many seeds.
 const BLOCK_SEEDS: usize = 20;
 
+/// The seeds of a round under a budget of work. The last round decides the results, so its size must
+/// not depend on the threads.
+const BUDGETED_ROUND_SEEDS: usize = 32;
+
 /// The claim of a settled case to the seeds that the user has asked for.
 const SETTLED_OPENNESS: f64 = 0.1;
 
@@ -37,10 +42,12 @@ pub struct BenchmarkOptions {
     /// Two or more builds. Each is compared with the one before it.
     pub builds: Vec<BenchmarkedBuild>,
     pub cases: Vec<PreparedCase>,
-    /// Each case runs these seeds in order, as far as the time allows.
+    /// Each case runs these seeds in order, as far as the limits allow.
     pub seeds: Seeds,
     /// The time after which only the first seed of a case is started.
     pub max_time: Option<Duration>,
+    /// The same limit in [events](work_of_run), which does not depend on the machine.
+    pub max_work: Option<u64>,
     /// True if a case stops once further seeds would change nothing.
     pub stops_when_settled: bool,
     pub max_regression: Option<rebound_engine::Duration>,
@@ -169,7 +176,7 @@ impl BuildComparison {
 struct CaseRuns {
     /// A run on each build, for each seed.
     seeds: Vec<Vec<BenchmarkRun>>,
-    /// The events of all runs, as a measure of cost that does not depend on the machine.
+    /// The [work](work_of_run) of all runs.
     events: u64,
     /// The IDs of the patch's lines that each of the last two builds has executed.
     reached_lines: [BTreeSet<u32>; 2],
@@ -208,7 +215,7 @@ fn execute(trial: &Trial, seed: u64) -> Result<ExecutedRun, Error> {
     let mut reached_lines = BTreeSet::new();
     let measured = BenchmarkRun::measure(trial, &mut reached_lines, |plan, observer| {
         let report = RunSpec::new(plan, trial.version, seed).run(observer)?;
-        events += report.events;
+        events += work_of_run(&trial.plan, trial.version, &report);
         Ok(report)
     });
 
@@ -274,7 +281,10 @@ impl BenchmarkOptions {
             blocks.push((index, next..end, share));
         }
 
-        let size = 4 * self.threads.max(1);
+        let size = match self.max_work {
+            Some(_) => BUDGETED_ROUND_SEEDS,
+            None => 4 * self.threads.max(1),
+        };
         let mut jobs = Vec::new();
         for (case, seeds, share) in blocks {
             // Every case gets its first seeds. Later ones go to the cases in proportion to share.
@@ -353,17 +363,15 @@ impl BenchmarkOptions {
 }
 
 /// Returns the finished seeds, and any error that has ended the benchmark. The listener gets the
-/// number of finished seeds of all cases.
+/// number of finished seeds of all cases, and the work of the finished rounds.
 pub fn benchmark(
     options: &BenchmarkOptions,
-    listener: &mut impl ProgressListener<u64>,
+    listener: &mut impl ProgressListener<(u64, u64)>,
 ) -> (BenchmarkReport, Result<(), Error>) {
     let began = Instant::now();
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
 
-    let may_start = |(_, seed): &(usize, usize)| {
-        *seed == 0 || options.max_time.is_none_or(|limit| began.elapsed() < limit)
-    };
+    let has_time = || options.max_time.is_none_or(|limit| began.elapsed() < limit);
     let work = |(case, seed): (usize, usize)| {
         let runs = options.cases[case]
             .trials
@@ -376,12 +384,15 @@ pub fn benchmark(
     let mut flow = ControlFlow::Continue(());
     while flow.is_continue() {
         let earlier: usize = finished.iter().map(|runs| runs.seeds.len()).sum();
+        let spent: u64 = finished.iter().map(|runs| runs.events).sum();
+        let has_budget = options.max_work.is_none_or(|limit| spent < limit);
+
         let jobs = options
             .next_round(&mut finished)
             .into_iter()
-            .take_while(may_start);
+            .take_while(|(_, seed)| *seed == 0 || (has_budget && has_time()));
         let round = pool.map_observed(jobs, work, |done| {
-            flow = listener.progress(&((earlier + done.len()) as u64));
+            flow = listener.progress(&((earlier + done.len()) as u64, spent));
             flow
         });
         match round {

@@ -1,10 +1,10 @@
 //! Evaluation of a scenario's `expect` entry over a series of runs.
 
 use super::RegressionCheckOptions;
-use rebound_sim::results::{CheckId, CheckOutcome, RunReport, Verdict};
+use rebound_sim::results::{Cause, CheckId, CheckOutcome, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict};
 
-/// Relaxes an expectation to what `seeds` seeds can decide. A sample smaller than the default of
+/// Relaxes an expectation to what `seeds` seeds can decide. A sample smaller than the least default of
 /// `check` may miss a share of flagged runs, or the run with a long chain, by chance.
 pub(crate) fn relax_for_sample_size(mut expectation: Expectation, seeds: u64) -> Expectation {
     if seeds < RegressionCheckOptions::SEEDS_PER_SCENARIO {
@@ -67,7 +67,8 @@ impl<'a> ExpectationTally<'a> {
         } else {
             self.first_unflagged.get_or_insert(seed);
         }
-        if run.verdict == Verdict::Inconclusive {
+        // An expectation for the model describes the model, whatever defects real servers have.
+        if run.verdict == Verdict::Inconclusive && run.count_findings(Cause::MissingDefect) == 0 {
             self.inconclusive += 1;
             self.first_inconclusive.get_or_insert(seed);
             if let Some(step) = run.steps.iter().find(|step| step.failed()) {
@@ -111,7 +112,7 @@ impl<'a> ExpectationTally<'a> {
 
     /// Judges the runs so far.
     ///
-    /// A share of flagged runs and `min_max_chain` are statements about the default number of seeds.
+    /// A share of flagged runs and `min_max_chain` are statements about a default sample.
     /// With fewer, they fail if no result of the remaining seeds could satisfy them.
     pub(crate) fn outcome(&self) -> CheckOutcome {
         let full = RegressionCheckOptions::SEEDS_PER_SCENARIO;

@@ -12,6 +12,7 @@ mod location;
 mod new_seeds;
 mod report;
 mod retest;
+mod samples;
 mod schedule_files;
 mod selection;
 mod subject;
@@ -55,6 +56,9 @@ pub struct RegressionCheckOptions {
     pub folder: PathBuf,
     /// The number of seeds to run for each expectation.
     pub seeds_per_scenario: u64,
+    /// Gives further seeds, up to the default budget of work, to each expectation that needs no
+    /// flagged run.
+    pub uses_sample_budget: bool,
     /// The number of worker threads.
     pub threads: usize,
     /// Rewrites `regressions.json` to expect the current results.
@@ -64,7 +68,7 @@ pub struct RegressionCheckOptions {
 }
 
 impl RegressionCheckOptions {
-    /// The default number of seeds for each expectation.
+    /// The fewest seeds that an expectation gets by default.
     pub const SEEDS_PER_SCENARIO: u64 = 20;
 
     /// Returns the default options, for the model and with all available threads.
@@ -72,6 +76,7 @@ impl RegressionCheckOptions {
         RegressionCheckOptions {
             folder: folder.into(),
             seeds_per_scenario: RegressionCheckOptions::SEEDS_PER_SCENARIO,
+            uses_sample_budget: false,
             threads: available_threads(),
             keep: false,
             subject: CheckSubject::default(),
@@ -191,6 +196,10 @@ pub fn check(
     }
     let warnings = versions::warnings(&options.folder, &entries, &selection.pinned);
 
+    if options.uses_sample_budget {
+        samples::enlarge(&mut selection.expectations, options, observer)?;
+    }
+
     let items: Vec<RegressionTask> = selection.tasks().cloned().collect();
     let threads = memory_limit::max_threads(options.threads, items.iter().map(|item| &*item.plan));
     let selected: Vec<_> = selection
@@ -237,6 +246,7 @@ pub fn check(
             skipped: selection.skipped,
             warnings,
             harm_changes: harm_changes.cloned().collect(),
+            smallest_clean_sample: samples::smallest_clean(&items, &judged),
             ..CheckReport::new(judged.iter().map(|judged| judged.item.clone()).collect())
         },
         items: items.into_iter().zip(judged).collect(),

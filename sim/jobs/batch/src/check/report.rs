@@ -36,6 +36,9 @@ pub struct CheckReport {
     /// The commands to run next. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub next: Vec<String>,
+    /// The fewest seeds with which an expectation that needs no flagged run has passed.
+    #[serde(skip)]
+    pub smallest_clean_sample: Option<u64>,
 }
 
 impl CheckReport {
@@ -54,6 +57,7 @@ impl CheckReport {
             harm_changes: Vec::new(),
             retested: Vec::new(),
             next: Vec::new(),
+            smallest_clean_sample: None,
         }
     }
 
@@ -66,5 +70,8 @@ impl CheckReport {
         self.harm_changes.extend(other.harm_changes);
         self.retested.extend(other.retested);
         self.next.extend(other.next);
+
+        let samples = [self.smallest_clean_sample, other.smallest_clean_sample];
+        self.smallest_clean_sample = samples.into_iter().flatten().min();
     }
 }
