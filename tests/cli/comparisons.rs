@@ -323,7 +323,7 @@ fn an_interrupted_comparison_can_resume() {
 }
 
 #[test]
-fn stale_reads_are_counted_whether_or_not_the_check_is_on() {
+fn stale_reads_are_counted_and_flagged_although_the_scenario_omits_the_check() {
     let lab = Lab::new();
     let own = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/stale-reads.json");
     let text = std::fs::read_to_string(own).expect("a scenario");
@@ -355,7 +355,37 @@ fn stale_reads_are_counted_whether_or_not_the_check_is_on() {
         assert_eq!(figure(0, "stale-reads"), found, "{scenario}");
         assert_eq!(figure(0, "runs-with-stale-reads"), 1);
         assert_eq!(figure(1, "stale-reads"), 0);
+        assert_eq!(columns[0]["verdicts"]["flagged"], 1, "{scenario}");
+        assert_eq!(columns[0]["findings"]["stale-read"]["runs"], 1);
     }
+
+    let text = lab.shell("rebound compare quiet.json --seeds 2..3 --versions combined,8.0.1");
+    let (_, next) = text.stdout.split_once("Next:\n").expect("a command");
+    let repeated = lab.shell(next.lines().next().unwrap().trim());
+    assert_eq!(repeated.code, 1, "{}", repeated.stdout);
+}
+
+#[test]
+fn a_client_that_is_given_a_replica_may_read_stale_values() {
+    let lab = Lab::empty();
+    lab.write(
+        "s.yaml",
+        "name: s
+nodes: [{name: a}, {name: b, replica_of: a}]
+clients:
+  - {name: reader, start: b, library: ioredis, workload: {mix: {get: 1}, keys: 1}}
+  - {name: writer, start: a, library: ioredis, workload: {mix: {set: 1}, keys: 1}}
+timeline: [{at: 1s, do: {clog: {from: b, to: a, both_ways: true, lasts: 1s}}}]
+",
+    );
+    let (_, report) = lab.json(&["compare", "s.yaml", "--seeds", "1", "--versions", "8.1,9.1"]);
+    let column = &report["scenarios"][0]["behaviours"][1];
+    assert_eq!(column["verdicts"]["clean"], 1, "{column}");
+    assert_eq!(column["figures"]["stale-reads"]["max"], 0);
+
+    let (code, run) = lab.json(&["run", "s.yaml", "--set", "stale-read=yes", "--no-advice"]);
+    assert_eq!(code, 1, "{run}");
+    assert_eq!(run["findings"][0]["check"], "stale-read");
 }
 
 #[test]

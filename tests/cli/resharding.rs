@@ -170,7 +170,7 @@ phases: {faults_until: 4s, load_until: 4s}
 }
 
 #[test]
-fn steps_that_move_only_unused_slots_get_a_warning() {
+fn steps_that_move_only_unused_slots_make_a_run_inconclusive() {
     let scenario = r#"
 name: key-in-another-slot
 version: "9.1"
@@ -184,6 +184,7 @@ timeline:
   - {at: 3010ms, do: {command: {node: a, run: [CLUSTER SETSLOT 2592 NODE b]}}}
 "#;
     let unused = lab(scenario);
+    assert_eq!(report(&unused)["verdict"], "inconclusive");
     assert_has(
         &unwrapped(&unused, &["run", "s.yaml"]),
         &[
@@ -198,6 +199,21 @@ timeline:
 
     let used = unwrapped(&lab(SLOW_REPLICA), &["run", "s.yaml", "--no-advice"]);
     assert!(!used.contains("No client uses"), "{used}");
+}
+
+#[test]
+fn a_resharding_needs_one_slot_in_use_which_may_be_a_number() {
+    for (slots, code) in [("0-10, 700", 3), ("0-10, 1584", 0)] {
+        let lab = lab(&format!(
+            "{{name: s, version: '9.1', cluster: {{shards: 3}}, \
+            clients: [{{name: app, library: lettuce-cluster}}], \
+            timeline: [{{at: 1s, do: {{reshard: {{from: shard-0-0, to: shard-1-0, slots: [{slots}]}}}}}}]}}"
+        ));
+        for command in ["run s.yaml", "sweep s.yaml --seeds 2"] {
+            let ended = lab.shell(&format!("rebound {command}"));
+            assert_eq!(ended.code, code, "{}{}", ended.stdout, ended.stderr);
+        }
+    }
 }
 
 /// Three generated shards. The clients' key `{3}:3` is in slot 1584 of `shard-0-0`.
@@ -298,7 +314,7 @@ fn the_default_load_outlasts_a_resharding_on_a_slow_network() {
         let report = report(&shards_with(&format!(
             r#"
 network: {network}
-timeline: [{{at: 1s, do: {{reshard: {{from: shard-0-0, to: shard-1-0, slots: ["0-299"]}}}}}}]
+timeline: [{{at: 1s, do: {{reshard: {{from: shard-0-0, to: shard-1-0, slots: ["1500-1799"]}}}}}}]
 "#
         )));
         assert_eq!(report["verdict"], "clean", "{report}");
@@ -328,9 +344,9 @@ timeline:
 }
 
 #[test]
-fn the_warning_about_unused_slots_suggests_one_of_the_source() {
+fn the_finding_about_unused_slots_suggests_one_of_the_source() {
     let lab = shards_with(
-        r#"timeline: [{at: 1s, do: {reshard: {from: shard-0-0, to: shard-1-0, slots: ["6000"]}}}]"#,
+        r#"timeline: [{at: 1s, do: {reshard: {from: shard-0-0, to: shard-1-0, slots: ["10"]}}}]"#,
     );
     assert_has(&run_text(&lab), &["{3}:3 is in slot 1584 of `shard-0-0`"]);
 }

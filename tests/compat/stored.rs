@@ -309,7 +309,9 @@ fn a_drill_is_no_worse_than_the_baseline_that_a_release_stored() {
 #[test]
 fn a_scenario_that_moves_slots_runs() {
     for release in Release::with("reshard.yaml") {
-        release.expect("run reshard.yaml --no-advice", &[0]);
+        // No client uses the slots that it moves.
+        let run = release.expect("run reshard.yaml --no-advice", &[3]);
+        assert!(run.stdout.contains("slots 0-20"), "{}", run.stdout);
     }
 }
 

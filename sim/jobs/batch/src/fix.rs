@@ -34,6 +34,7 @@ pub fn find(
     };
     let executor = RerunExecutor {
         schedule: case.schedule.as_ref(),
+        flags_stale_reads: false,
     };
     run.fix(&executor, budget)
 }
@@ -41,11 +42,16 @@ pub fn find(
 pub(crate) struct RerunExecutor<'a> {
     /// The recorded choices of the run that needs a fix.
     pub schedule: Option<&'a RecordedRandomChoices>,
+    /// True if the runs belong to a comparison, which turns `stale-read` on.
+    pub flags_stale_reads: bool,
 }
 
 impl RerunExecutor<'_> {
     fn spec(&self, run: &PlannedRun) -> RunSpec {
         let mut spec = RunSpec::new(Arc::clone(&run.plan), run.version, run.seed);
+        if self.flags_stale_reads {
+            spec.plan = run.plan.with_stale_read_check();
+        }
         if run.keeps_choices {
             spec.schedule = self.schedule.cloned();
         }

@@ -65,6 +65,10 @@ pub fn judge_each(
     let mut found = Vec::new();
     let totals: &BTreeMap<String, u64> = &model.findings_total;
     for check in CheckId::ALL {
+        // A doubt about the model's run is nothing that servers could confirm or refute.
+        if check == CheckId::NotJudged {
+            continue;
+        }
         let Some(total) = totals.get(check.name()) else {
             continue;
         };

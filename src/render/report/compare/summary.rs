@@ -81,7 +81,7 @@ fn worst_run(
     let file = command_line::scenario(
         &scenario.scenario_path,
         &scenario.scenario,
-        &scenario.overrides,
+        &scenario.overrides_to_reproduce(),
     );
     let line = command_line::for_seed("replay", &file, seed, version);
     vec![

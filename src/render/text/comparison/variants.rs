@@ -253,7 +253,8 @@ pub fn instructions(
     if let Some(baseline) = report.scenarios.first()
         && let Some(column) = baseline.versions.first()
     {
-        let overrides = [&baseline.overrides[..], &change.overrides].concat();
+        let mut overrides = baseline.overrides_to_reproduce();
+        overrides.extend_from_slice(&change.overrides);
         let servers = match &change.version {
             Some(version) => format!("--version {}", shell_word(version)),
             None => version_options(&column.version),

@@ -10,7 +10,6 @@ mod opening;
 pub mod outages;
 pub mod owners;
 pub mod traffic;
-mod unused_slots;
 pub mod warnings;
 pub mod worst_seed;
 

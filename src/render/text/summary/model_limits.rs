@@ -7,7 +7,7 @@ use itertools::Itertools;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::Workload;
 use rebound_sim::scenario::{
-    Action, ActionKind, ExpectedVerdict, Plan, SentinelAction, StepTiming, is_access_setting,
+    Action, ActionKind, Plan, SentinelAction, StepTiming, is_access_setting,
 };
 use rebound_sim::sentinel::{FailoverMode, SentinelCommand};
 use rebound_sim::valkey::{
@@ -241,17 +241,10 @@ fn met_limits(plan: &Plan, behaviours: &[&'static Behaviour]) -> Vec<&'static st
         .iter()
         .filter(|(prefixes, _)| prefixes.iter().any(is_used));
     let limits = LIMITS.iter().chain(of_versions.map(|(_, limit)| limit));
-    let mut met = limits
+    limits
         .filter(|(_, applies)| applies(plan))
         .map(|(text, _)| *text)
-        .collect_vec();
-    let mut on_servers = plan.real.expectations.iter().filter(|entry| !entry.skip);
-    if met.is_empty()
-        && on_servers.any(|entry| plan.expect[entry.index].verdict == ExpectedVerdict::Flagged)
-    {
-        met.push("the scenario expects findings that only certain releases have");
-    }
-    met
+        .collect()
 }
 
 fn has_action(plan: &Plan, kind: ActionKind) -> bool {
@@ -335,7 +328,6 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::library::BuiltInScenario;
 
     fn warning_for(fields: &Value, actions: &Value) -> Option<String> {
         let steps = actions
@@ -417,18 +409,6 @@ mod tests {
             let warning = warning_for(&fields, &actions).expect(expected);
             assert!(warning.contains(expected), "{warning}");
             assert_eq!(warning_for(&json!({}), &actions), None);
-        }
-    }
-
-    #[test]
-    fn library_scenarios_of_defects_that_the_model_lacks_have_a_warning() {
-        for name in [
-            "split-pipeline-paused",
-            "bug-slot-lost-while-paused",
-            "cluster-setslot-in-transaction",
-        ] {
-            let plan = BuiltInScenario::find(name).unwrap().load().unwrap();
-            assert!(warning(&plan, &[plan.version]).is_some(), "{name}");
         }
     }
 }

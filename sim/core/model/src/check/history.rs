@@ -3,7 +3,7 @@
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use rebound_engine::Time;
-use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::{ClientGroup, Plan};
 use rebound_server::valkey::{Addr, CommandKind, StoredValue};
 
 /// A command: its client, its sequence number within that client, and its kind.
@@ -126,12 +126,11 @@ pub(super) struct HistoryCheckScope {
 }
 
 impl HistoryCheckScope {
-    /// Covers all clients. Those that sent `READONLY` count only with `readonly_clients`.
-    pub(super) fn new(plan: &Plan, readonly_clients: bool) -> HistoryCheckScope {
-        let readers = plan.groups.iter().flat_map(|group| {
-            let counts = readonly_clients || !group.policy.readonly;
-            std::iter::repeat_n(counts, group.count as usize)
-        });
+    /// Covers the writes of all clients, and the reads of the groups that are not exempt.
+    pub(super) fn new(plan: &Plan, is_exempt: impl Fn(&ClientGroup) -> bool) -> HistoryCheckScope {
+        let groups = plan.groups.iter();
+        let readers =
+            groups.flat_map(|group| std::iter::repeat_n(!is_exempt(group), group.count as usize));
         let written = plan.operators_commands();
         let written = written.filter(|command| command.write().is_some());
         let mut foreign: Vec<u32> = written.filter_map(|command| command.key()).collect();

@@ -82,12 +82,9 @@ pub struct StaleReadDetector {
 
 impl StaleReadDetector {
     /// Creates a detector for runs of `plan`.
-    ///
-    /// Clients that sent `READONLY` accept old values, so their reads count only if the plan says
-    /// so.
     pub fn new(plan: &Plan) -> StaleReadDetector {
         StaleReadDetector {
-            scope: HistoryCheckScope::new(plan, plan.checks.stale_read.readonly_clients),
+            scope: HistoryCheckScope::new(plan, |group| plan.accepts_stale_reads(group)),
             ..StaleReadDetector::default()
         }
     }

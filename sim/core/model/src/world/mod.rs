@@ -54,6 +54,7 @@ mod setup;
 mod slowdown;
 mod steps;
 mod timeline;
+mod unused_slots;
 mod verdict;
 mod warm_up;
 

@@ -14,6 +14,7 @@ use rebound_scenario::scenario::{Plan, replay_command};
 use rebound_server::valkey::Behaviour;
 
 use super::recorder::TraceRecorder;
+use super::unused_slots;
 use crate::check::observed::{ObservedRun, RunConclusion, waited_until};
 use crate::check::{NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand};
 use crate::real::RealServersReport;
@@ -72,6 +73,18 @@ impl TraceRecorder {
             let found = RawFinding::of_nodes(Cause::Stopped, at, why);
             self.checks.findings.add(found.cause, || found);
         }
+        if self.verdict(&conclusion.steps) == Verdict::Clean {
+            self.report_untested(plan, version);
+        }
+    }
+
+    /// Keeps a run from being clean if it could not have shown what its scenario is about.
+    fn report_untested(&mut self, plan: &Plan, version: &Behaviour) {
+        if let Some(why) = unused_slots::describe(plan) {
+            self.report_doubt(Cause::Untouched, why);
+        } else if let Some(why) = plan.describe_missing_defect(version) {
+            self.report_doubt(Cause::MissingDefect, why);
+        }
     }
 
     /// Reports the inputs that the run could not reproduce. Some replace its other findings.
@@ -101,17 +114,17 @@ impl TraceRecorder {
                 // The hook's finding normally replaces this one. If `not-simulated` is off, this
                 // one remains, and keeps the run from being clean.
                 if let Some(others) = plan.describe_unknowns_except_hooks(version) {
-                    self.report_unknown_input(others);
+                    self.report_doubt(Cause::UnknownInput, others);
                 }
                 self.checks.replace_findings(Cause::SkippedHook, why);
             } else {
-                self.report_unknown_input(why);
+                self.report_doubt(Cause::UnknownInput, why);
             }
         }
     }
 
-    fn report_unknown_input(&mut self, why: String) {
-        let found = RawFinding::of_nodes(Cause::UnknownInput, Time::ZERO, why);
+    fn report_doubt(&mut self, cause: Cause, why: String) {
+        let found = RawFinding::of_nodes(cause, Time::ZERO, why);
         self.checks.findings.add(found.cause, || found);
     }
 

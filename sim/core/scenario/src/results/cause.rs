@@ -343,7 +343,7 @@ pub enum Cause {
     NotAPrimary,
     /// The Sentinels name different primaries.
     DifferentPrimaries,
-    /// No request of a program concerned what the steps and faults affected.
+    /// No request of a client concerned what the steps and faults affected.
     Untouched,
     /// A program reported a write as successful, and no node had executed it.
     NeverExecuted,
@@ -369,6 +369,8 @@ pub enum Cause {
     WrongKeyCount,
     /// A client went unserved for too long.
     Unserved,
+    /// The scenario expects findings of real servers that the model of their version lacks.
+    MissingDefect,
 }
 
 impl From<StallReason> for Cause {
@@ -464,6 +466,7 @@ impl Cause {
             Cause::ConnectionLost | Cause::OtherNode | Cause::LostPop => CheckId::LostMessage,
             Cause::NoCommands
             | Cause::Untouched
+            | Cause::MissingDefect
             | Cause::UnknownInput
             | Cause::IdenticalRequests => CheckId::NotJudged,
             Cause::Error(_) => CheckId::ErrorSurfaced,

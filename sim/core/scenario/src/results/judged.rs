@@ -49,13 +49,14 @@ impl JudgedExtent {
             let of_check = causes.get(cause.check().name());
             of_check.is_some_and(|of_check| of_check.contains_key(cause.name()))
         };
+        let gaps = [Cause::NoCommands, Cause::UnknownInput, Cause::MissingDefect];
         // A run counts duplicates even if their check is off.
         if (check != CheckId::DuplicateWrite && checks_off.contains(&check))
             || causes.contains_key(CheckId::NotSimulated.name())
             || real.is_some_and(|real| real.not_judged.contains(&check))
         {
             JudgedExtent::Nothing
-        } else if has_stopped || has_cause(Cause::NoCommands) || has_cause(Cause::UnknownInput) {
+        } else if has_stopped || gaps.into_iter().any(has_cause) {
             JudgedExtent::Part
         } else {
             JudgedExtent::Whole
@@ -79,6 +80,7 @@ mod tests {
             (Cause::IdenticalRequests, Some(0)),
             (Cause::NoCommands, None),
             (Cause::UnknownInput, None),
+            (Cause::MissingDefect, None),
         ] {
             let counts = [(cause.name().to_owned(), 1)].into();
             let causes = [(cause.check().name().to_owned(), counts)].into();

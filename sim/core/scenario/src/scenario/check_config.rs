@@ -1,9 +1,12 @@
 //! The settings of the checks.
 
+use std::sync::Arc;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::check_id::CheckId;
+use super::plan::{ClientGroup, Plan};
 use rebound_engine::Duration;
 
 /// Generates [`ChecksConfig`] from each check's `CheckId` variant, field and type. A check without a
@@ -76,6 +79,41 @@ impl ChecksConfig {
         let is_turned_off =
             |check: &CheckId| default.is_enabled(*check) && !self.is_enabled(*check);
         CheckId::ALL.into_iter().filter(is_turned_off).collect()
+    }
+}
+
+impl Plan {
+    /// Returns this plan with `stale-read` on, for a job that counts stale reads. A scenario that
+    /// sets `enabled` keeps its choice, and the values of real clients do not identify their writes.
+    pub fn with_stale_read_check(self: &Arc<Plan>) -> Arc<Plan> {
+        let is_stated = self.written["checks"]["stale-read"]["enabled"].is_boolean();
+        if is_stated || self.has_external_clients() {
+            return Arc::clone(self);
+        }
+
+        let mut plan = Plan::clone(self);
+        plan.checks.stale_read.enabled = true;
+        Arc::new(plan)
+    }
+
+    /// Returns whether `group` has chosen to read from replicas, so that its stale reads are no
+    /// fault.
+    pub fn accepts_stale_reads(&self, group: &ClientGroup) -> bool {
+        let stated = &self.document.checks.stale_read;
+        if stated.readonly_clients {
+            return false;
+        }
+
+        // Outside a cluster, a client needs no `READONLY` to stay at the replicas that it was given.
+        // A scenario that turns the check on has asked about such a client, too.
+        let finds_primary =
+            self.cluster.is_some() || group.policy.sentinel.is_some() || group.policy.capa;
+        let starts_at_replicas = group.start.iter().all(|address| {
+            let node = self.addresses.node(*address);
+            node.is_some_and(|node| self.root_of(node) != node)
+        });
+        let stays_at_replicas = starts_at_replicas && !finds_primary;
+        group.policy.readonly || (stays_at_replicas && !stated.enabled)
     }
 }
 
@@ -232,7 +270,8 @@ pub struct EarlyUnblockCheckConfig {
 #[serde(deny_unknown_fields, default)]
 #[serde(expecting = "an object")]
 pub struct StaleReadCheckConfig {
-    /// Turns the check on or off. Default off, because it stores the history of a run.
+    /// Turns the check on or off. Default on in `compare`, and otherwise off, because it stores the
+    /// history of a run.
     pub enabled: bool,
     /// Also checks clients that have sent `READONLY`, although they accept stale reads.
     pub readonly_clients: bool,

@@ -72,6 +72,8 @@ enum OverrideField {
     /// A field of `network`.
     Network,
     SlowMachine,
+    /// The switch of the check `stale-read`.
+    StaleRead,
     /// A request that a test sends late.
     HeldRequest,
     /// The defaults of earlier releases, for the seeds that they have kept.
@@ -208,6 +210,15 @@ impl ScenarioOverride {
         Ok(())
     }
 
+    /// Parses a value that turns something on or off.
+    fn switch(&self) -> Result<bool, String> {
+        match &*self.value {
+            "yes" | "true" => Ok(true),
+            "no" | "false" => Ok(false),
+            _ => Err("expected yes or no".to_owned()),
+        }
+    }
+
     /// Returns whether this defines one ACL user. A list in JSON's syntax replaces all users.
     fn is_user(&self) -> bool {
         self.key == "user" && !self.value.starts_with('[')
@@ -273,6 +284,9 @@ impl ScenarioOverride {
         }
         if self.target.is_none() && setting == "slow-machine" {
             return OverrideField::SlowMachine;
+        }
+        if self.target.is_none() && setting == "stale-read" {
+            return OverrideField::StaleRead;
         }
         // Another library keeps the scenario's changes to the parameters, unless it has its own.
         if key == "library" && !self.json_value().is_object() {
@@ -350,13 +364,10 @@ impl ScenarioOverride {
                 }
                 set(document, &["network", &self.key], value);
             }
-            OverrideField::SlowMachine => {
-                let is_slow = match &*self.value {
-                    "yes" | "true" => true,
-                    "no" | "false" => false,
-                    _ => return Err("expected yes or no".to_owned()),
-                };
-                set(document, &["slow_machine"], is_slow.into());
+            OverrideField::SlowMachine => set(document, &["slow_machine"], self.switch()?.into()),
+            OverrideField::StaleRead => {
+                let path = ["checks", "stale-read", "enabled"];
+                set(document, &path, self.switch()?.into());
             }
             OverrideField::Without | OverrideField::HeldRequest if self.target.is_some() => {
                 return Err("this applies to the whole run: expected it without a name".to_owned());

@@ -1,8 +1,10 @@
 //! Expectations that apply to certain releases of real servers instead of the model.
 
-use rebound_server::valkey::ServerBuild;
+use rebound_server::valkey::{Behaviour, ServerBuild};
 
-/// The real servers to which an entry of [`Plan::expect`](super::Plan::expect) applies. Such an
+use super::{ExpectedVerdict, Plan};
+
+/// The real servers to which an entry of [`Plan::expect`] applies. Such an
 /// entry has no versions.
 #[derive(Clone, Debug)]
 pub struct ServerExpectation {
@@ -20,6 +22,30 @@ impl ServerExpectation {
     pub fn applies_to(&self, build: &ServerBuild) -> bool {
         let contains = |range: &ReleaseRange| range.contains(&build.product, &build.version);
         self.releases.iter().any(contains)
+    }
+}
+
+impl Plan {
+    /// Explains why a run of the model without a finding proves nothing, if the scenario expects
+    /// findings of the real servers that `version` stands for.
+    pub fn describe_missing_defect(&self, version: &Behaviour) -> Option<String> {
+        let model_has_defect = self.expect.iter().any(|entry| {
+            entry.verdict != ExpectedVerdict::Clean && entry.versions.contains(&version)
+        });
+        if version.binaries().is_some() || model_has_defect {
+            return None;
+        }
+
+        let name = version.base.name();
+        let entry = self.real.expectations.iter().find(|entry| {
+            self.expect[entry.index].verdict == ExpectedVerdict::Flagged
+                && entry.releases.iter().any(|range| range.overlaps(name))
+        })?;
+        Some(format!(
+            "The model of {name} lacks the defect that this scenario shows on real servers. {} Run \
+             the scenario with --server PATH.",
+            entry.reason
+        ))
     }
 }
 
@@ -48,6 +74,21 @@ impl ReleaseRange {
             first,
             last,
         })
+    }
+
+    /// Returns whether the range has a release of the modelled version `name`, such as `9.1`.
+    fn overlaps(&self, name: &str) -> bool {
+        let (product, number) = match name.strip_prefix("redis-") {
+            Some(number) => ("redis", number),
+            None => ("valkey", name),
+        };
+        let Some(series) = number.split('-').next().and_then(version_numbers) else {
+            return false;
+        };
+
+        // Valkey forked from Redis 7.2, so the models up to that version stand for both.
+        let is_of_product = product == self.product || is_up_to(&series, &[7, 2]);
+        is_of_product && is_up_to(&self.first, &series) && is_up_to(&series, &self.last)
     }
 
     fn contains(&self, product: &str, version: &str) -> bool {
@@ -88,6 +129,24 @@ mod tests {
             }
             for version in outside.split(' ') {
                 assert!(!parsed.contains("valkey", version), "{range}: {version}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_modelled_version_overlaps_a_range_with_any_of_its_releases() {
+        for (range, inside, outside) in [
+            ("valkey-9.1.1 to 9.1.2", "9.1", "9.0 9.2"),
+            ("valkey-8.0 to 9.0", "8.0.0-rc1 8.1 9.0", "9.1 redis-8.6"),
+            ("valkey-8.0.1", "8.0.1", "8.0.9"),
+            ("redis-7.0.15 to 7.4", "7.0 7.2.7 redis-7.4", "6.2 8.0.1"),
+        ] {
+            let parsed = ReleaseRange::parse(range).expect(range);
+            for name in inside.split(' ') {
+                assert!(parsed.overlaps(name), "{range}: {name}");
+            }
+            for name in outside.split(' ') {
+                assert!(!parsed.overlaps(name), "{range}: {name}");
             }
         }
     }

@@ -10,7 +10,8 @@ use super::findings::CheckFindingCounts;
 use super::harms::HarmTable;
 use super::variants::VariantComparison;
 use rebound_sim::results::{
-    ClientGroupReport, StepSweepSummary, SweepSeedCoverage, TruncatedSeedList, VerdictCounts,
+    CheckId, ClientGroupReport, StepSweepSummary, SweepSeedCoverage, TruncatedSeedList,
+    VerdictCounts,
 };
 
 /// The report of a comparison: `rebound compare --format json`.
@@ -93,6 +94,20 @@ pub struct ScenarioComparison {
     /// The behaviours, in the requested order.
     #[serde(rename = "behaviours")]
     pub versions: Vec<VersionResults>,
+}
+
+impl ScenarioComparison {
+    /// Returns the overrides with which another command has the same findings. Only a comparison
+    /// has `stale-read` on by default.
+    pub fn overrides_to_reproduce(&self) -> Vec<String> {
+        let mut overrides = self.overrides.clone();
+        let check = CheckId::StaleRead.name();
+        let mut columns = self.versions.iter();
+        if columns.any(|column| column.findings.contains_key(check)) {
+            overrides.push(format!("{check}=yes"));
+        }
+        overrides
+    }
 }
 
 /// The results under one behaviour.

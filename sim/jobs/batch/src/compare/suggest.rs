@@ -282,7 +282,10 @@ impl ScenarioChangeSearch<'_> {
     fn finalists(&mut self) -> Result<Vec<ChangeSet>, Error> {
         let plan = &self.baseline.plan;
         let first_seed = self.harms.first().map_or(0, |harm| harm.seed);
-        let executor = RerunExecutor { schedule: None };
+        let executor = RerunExecutor {
+            schedule: None,
+            flags_stale_reads: true,
+        };
         let case = PlannedRun::new(Arc::clone(plan), self.baseline.version, first_seed);
         let mut reruns = Reruns::new(&executor, case);
 

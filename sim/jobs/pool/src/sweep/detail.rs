@@ -44,6 +44,11 @@ impl SweepDetailSink {
         detail.redirects.add(seed, &self.redirects);
         let measures = self.measures.finish(report, runner);
         for metric in Metric::ALL {
+            // A sweep does not count what it would not flag.
+            let is_of_stale_reads = matches!(metric, Metric::StaleReads | Metric::StaleReadRuns);
+            if is_of_stale_reads && !self.plan.checks.stale_read.enabled {
+                continue;
+            }
             let value = measures.value(metric);
             detail.apart.add(metric.name(), report.verdict, value);
         }

@@ -32,8 +32,9 @@ pub(super) struct CheckedOperations {
 
 impl CheckedOperations {
     pub(super) fn new(plan: &Plan) -> CheckedOperations {
+        let exempts_readonly = !plan.checks.linearizability.readonly_clients;
         CheckedOperations {
-            scope: HistoryCheckScope::new(plan, plan.checks.linearizability.readonly_clients),
+            scope: HistoryCheckScope::new(plan, |group| exempts_readonly && group.policy.readonly),
             ..CheckedOperations::default()
         }
     }

@@ -45,7 +45,7 @@ impl ScenarioVariant {
     pub fn new(label: String, plan: Arc<Plan>, version: &'static Behaviour) -> ScenarioVariant {
         ScenarioVariant {
             label,
-            plan,
+            plan: plan.with_stale_read_check(),
             version,
         }
     }

@@ -60,7 +60,7 @@ fn judged_reads(
     }
 
     // Without a value that is overwritten and then read, even a stale node looks fresh.
-    let is_exempt = plan.groups[index].policy.readonly && !plan.checks.stale_read.readonly_clients;
+    let is_exempt = plan.accepts_stale_reads(&plan.groups[index]);
     let could_show = traced.has_written && traced.reads[index].has_value && !is_exempt;
     if could_show || report.groups[index].reads.latency.count == 0 {
         JudgedExtent::of_run(CheckId::StaleRead, report)

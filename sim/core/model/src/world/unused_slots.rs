@@ -1,14 +1,19 @@
-//! The warning about steps that move only slots which no modelled client uses.
+//! Detection of steps that move only slots which no modelled client uses.
 
-use rebound_sim::client::ClientId;
-use rebound_sim::scenario::{Plan, describe_slot_ranges};
-use rebound_sim::valkey::{HASH_SLOTS, HashSlot, RedirectLoopGuard, SlotRange};
-use rebound_sim::world::client_specs;
+use rebound_client::ClientId;
+use rebound_scenario::scenario::{Action, Plan, describe_slot_ranges};
+use rebound_server::valkey::{HASH_SLOTS, HashSlot, RedirectLoopGuard, SlotRange};
 
-/// Returns the warning, if the scenario needs it. A run of programs has a finding instead, since
-/// only the run shows their keys.
-pub(super) fn warning(plan: &Plan) -> Option<String> {
+use super::setup::client_specs;
+
+/// Explains that the migrations of `plan` test nothing, if that is so.
+pub(super) fn describe(plan: &Plan) -> Option<String> {
     let cluster = plan.cluster.as_ref()?;
+    let mut required = plan.timeline.iter().filter(|step| !step.may_fail);
+    if required.all(|step| step.action.moved_slots().is_empty()) || has_unplanned_keys(plan) {
+        return None;
+    }
+
     let mut moved: Vec<SlotRange> = plan
         .actions()
         .flat_map(|action| action.moved_slots())
@@ -20,9 +25,6 @@ pub(super) fn warning(plan: &Plan) -> Option<String> {
         Some(step) => (Some(step.source), Some(step.target)),
         None => (first_owner, None),
     };
-    if plan.modelled_clients() < plan.clients() {
-        return None;
-    }
 
     let mut is_moved = vec![false; usize::from(HASH_SLOTS)];
     for range in &moved {
@@ -50,7 +52,7 @@ pub(super) fn warning(plan: &Plan) -> Option<String> {
     }
 
     let unused = format!(
-        "No client uses a key in {}, so the migration affects none.",
+        "No client uses a key in {}, so the migration tested nothing.",
         describe_slot_ranges(&moved)
     );
     let Some((key, slot)) = example else {
@@ -65,6 +67,12 @@ pub(super) fn warning(plan: &Plan) -> Option<String> {
         plan.names().key(key),
         slot.0
     ))
+}
+
+/// Returns whether real clients or raw commands use keys, which only the run shows.
+fn has_unplanned_keys(plan: &Plan) -> bool {
+    let is_raw = |action: &Action| matches!(action, Action::Send(..) | Action::Exercise(..));
+    plan.modelled_clients() < plan.clients() || plan.actions().any(is_raw)
 }
 
 /// Returns the keys of all clients. The clients of a group share theirs, unless it has `own_keys`.
