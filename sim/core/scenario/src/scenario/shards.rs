@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rebound_server::text::quoted;
 use serde_json::{Map, Value, json};
 
 use super::error::FieldError;
@@ -84,9 +85,18 @@ fn parse_bounded_number(
 ) -> Result<usize, FieldError> {
     let number = value
         .as_u64()
-        .and_then(|number| usize::try_from(number).ok());
-    let problem = || FieldError::new(path, format!("expected a number from {least} to {most}"));
-    (number.filter(|number| (least..=most).contains(number))).ok_or_else(problem)
+        .and_then(|number| usize::try_from(number).ok())
+        .filter(|number| (least..=most).contains(number));
+    number.ok_or_else(|| {
+        let found = match value {
+            Value::String(text) => format!("string {}", quoted(text)),
+            Value::Array(_) => "a list".to_owned(),
+            Value::Object(_) => "an object".to_owned(),
+            Value::Null | Value::Bool(_) | Value::Number(_) => value.to_string(),
+        };
+        let message = format!("found {found}, expected a whole number from {least} to {most}");
+        FieldError::new(path, message)
+    })
 }
 
 fn zone_names(zones: Value) -> Result<Vec<String>, FieldError> {
