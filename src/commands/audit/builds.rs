@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use clap::Args;
 use rebound_batch::audit::AuditOptions;
-use rebound_host::ServerBinarySelection;
 use rebound_host::coverage::{LineSelection, WatchedLines};
+use rebound_host::{ServerBinarySelection, find_server};
 use rebound_sim::scenario::shell_path;
 
 use crate::arguments::patch::{read_diff, source_files};
@@ -51,11 +51,12 @@ impl BuildArguments {
         if let Some(program) = &self.baseline {
             let baseline = binary_selection(program).behaviour();
             let baseline = baseline.map_err(|why| Failure::usage(format!("--baseline: {why}")))?;
-            if baseline.name == options.server.name {
-                print_warning(&format!(
-                    "--server and --baseline are the same build, {}; was the patch compiled?",
+            if baseline.name == options.server.name && have_same_content(program, &self.server) {
+                return Err(Failure::usage(format!(
+                    "--server and --baseline are the same build, {}: compile the patch, or leave \
+                     out --baseline",
                     baseline.name
-                ));
+                )));
             }
             options.baseline = Some(baseline);
             options.build_arguments += &format!(" --baseline {}", word(program));
@@ -73,6 +74,12 @@ impl BuildArguments {
         let watched = WatchedLines::load(&self.server, &selection).map_err(Failure::usage)?;
         Ok(Some(Arc::new(watched)))
     }
+}
+
+/// Compares the programs themselves, because a wrapper script can give one binary other settings.
+fn have_same_content(first: &Path, second: &Path) -> bool {
+    let content = |program: &Path| std::fs::read(find_server(program).ok()?).ok();
+    content(first) == content(second)
 }
 
 fn binary_selection(program: &Path) -> ServerBinarySelection {

@@ -410,9 +410,10 @@ fn a_node_must_drop_the_keys_of_a_slot_that_another_node_has_taken() {
 #[ignore = "slow: waits until a loop counts as endless"]
 fn a_command_that_hangs_both_builds_is_reported_and_not_drawn() {
     let old = server("7.0.15");
-    let report = Workspace::new().json(
+    let workspace = Workspace::new();
+    let report = workspace.json(
         &format!("audit --seeds 4..5 --baseline {}", old.display()),
-        &old,
+        &workspace.server_with(&old, ""),
     );
     assert_eq!(report["coverage"]["hanging_inputs"], json!(["RANDOMKEY"]));
 }

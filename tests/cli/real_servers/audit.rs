@@ -270,7 +270,11 @@ fn a_library_scenario_is_skipped_only_if_the_baseline_cannot_run_it() {
         report["coverage"]["deployments"],
         json!({"cluster": 1, "sentinel": 1})
     );
-    let report = audit("1..2", &broken);
+    let also_broken = workspace.path().join("also-broken");
+    std::fs::copy(&broken, &also_broken).unwrap();
+    let script = std::fs::read_to_string(&broken).unwrap();
+    workspace.write("also-broken", &format!("{script}# another wrapper\n"));
+    let report = audit("1..2", &also_broken);
     assert_eq!(report["verdict"], "inconclusive");
     assert_ne!(report["coverage"]["skipped_scenarios"], json!([]));
 }
@@ -385,6 +389,22 @@ fn the_crash_of_a_sentinel_at_a_promotion_is_a_known_hazard() {
         symptoms(&report, "known"),
         ["server-crash by server-crashed"]
     );
+}
+
+#[test]
+fn a_build_is_not_audited_against_itself_or_its_copy() {
+    let workspace = Workspace::new();
+    let server = workspace.fake_server("serve", "-O0");
+    let copy = workspace.path().join("copy");
+    std::fs::copy(&server, &copy).unwrap();
+
+    for baseline in [&server, &copy] {
+        let command = format!("audit --seeds 1 --baseline {}", baseline.display());
+        let output = workspace.run(&command, &server);
+        let message = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(2), "{message}");
+        assert!(message.contains("are the same build"), "{message}");
+    }
 }
 
 #[test]

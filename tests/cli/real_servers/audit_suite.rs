@@ -265,7 +265,8 @@ fn a_suite_alone_does_not_pass_if_it_fails_even_on_both_builds() {
         "suite.py",
         concat!(include_str!("audit_suite.py"), "raise SystemExit(1)\n"),
     );
-    let baseline = format!(" --baseline {}", sound.display());
+    let wrapper = workspace.server_with(&sound, "");
+    let baseline = format!(" --baseline {}", wrapper.display());
     for options in ["", &baseline] {
         let mut command = workspace.command(&format!("audit --suite-only{options}"), &sound);
         let output = command.arg("--").args(SUITE).output().unwrap();

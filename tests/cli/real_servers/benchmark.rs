@@ -153,12 +153,17 @@ fn a_patch_of_which_no_line_ran_does_not_pass_in_any_format() {
             never - 1
         ),
     );
-    let server = format!("--server {}", server.display());
-    let deleted = text(
-        &lab,
-        &format!("s.yaml {server} {server} --seeds 1 --diff p.diff"),
-        0,
-    );
+    let against = |patched: &std::path::Path| {
+        let (old, new) = (server.display(), patched.display());
+        format!("s.yaml --server {old} --server {new} --seeds 1 --diff p.diff")
+    };
+    let same = lab.shell(&format!("rebound compare {}", against(&server)));
+    assert!(same.stderr.contains("the same build"), "{}", same.stderr);
+    assert_eq!(same.code, 2);
+
+    let other = Workspace::new();
+    let patched = other.fake_server("serve", "-rdynamic -g3");
+    let deleted = text(&lab, &against(&patched), 0);
     assert!(
         deleted.contains("baseline's fake.c: 1 of 1 changed line reached"),
         "{deleted}"
