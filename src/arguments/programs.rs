@@ -13,7 +13,7 @@ use rebound_serve::ProgramSet;
 use rebound_sim::scenario::programs::{
     ALL_CLIENTS, CertificateScope, NO_SCENARIO, PASSWORD_VARIABLE, ProgramLauncher,
 };
-use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, ScenarioOverride, quoted};
+use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, quoted};
 
 use super::architecture::is_other_build;
 use super::variables::{ProgramVariables, ScriptVariableArguments};
@@ -35,7 +35,7 @@ pub struct ProgramArguments {
     #[arg(long = "program", value_name = "GROUP=COMMAND", help_heading = HEADING)]
     programs: Vec<String>,
     /// Pass a secret variable to programs and scripts. Every output shows ${NAME} in place of its value.
-    /// '*' passes all other variables to programs, and neither records nor masks them
+    /// '*' passes all other variables to programs, records none, and masks the passwords among them
     #[arg(long = "env", value_name = "NAME[=VALUE]", help_heading = HEADING)]
     variables: Vec<OsString>,
     /// Pass a variable that is no secret. Programs inherit only search paths such as PATH
@@ -135,10 +135,10 @@ impl ProgramArguments {
         }
     }
 
-    /// Adds an `--env` for the password of each ACL user and Sentinel that `--set` has given.
+    /// Adds an `--env` for each password that the scenario or `--set` has given.
     fn with_secrets_of(&self, plan: &Plan) -> ProgramArguments {
         let mut arguments = self.clone();
-        for (name, password) in plan.overrides.iter().flat_map(ScenarioOverride::secrets) {
+        for (name, password) in plan.secrets() {
             arguments
                 .variables
                 .push(format!("{name}={password}").into());
@@ -203,9 +203,13 @@ impl ProgramArguments {
 
         // This precedes every error that quotes a command.
         let trailing = shell_words::join(&self.trailing);
-        for command in self.programs.iter().chain([&trailing]) {
-            variables.add_url_passwords(command);
+        for option in &self.programs {
+            let named = option
+                .split_once('=')
+                .filter(|(group, _)| !group.contains(' '));
+            variables.add_passwords(named.map_or(option.as_str(), |(_, command)| command));
         }
+        variables.add_passwords(&trailing);
 
         let mut commands: Vec<_> = self
             .programs

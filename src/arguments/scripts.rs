@@ -43,7 +43,10 @@ pub struct ScriptArguments {
 impl ScriptArguments {
     /// Reads the scripts, and adds them to `selection`.
     pub(super) fn add_to(&self, selection: &mut ServerBinarySelection) -> Result<(), Failure> {
-        let variables = self.variables.parse()?;
+        let mut variables = self.variables.parse()?;
+        for command in self.start_script.iter().chain(&self.pre_stop_script) {
+            variables.add_passwords(command);
+        }
 
         for (kind, text) in [
             (NodeScriptKind::Start, &self.start_script),

@@ -3,22 +3,28 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
-use std::sync::Once;
+use std::path::Path;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use itertools::Itertools;
 use rebound_host::programs::ProgramCommand;
-use rebound_sim::text::{MIN_SECRET_BYTES, possible_url_passwords, register_secret};
+use rebound_sim::text::{
+    SecretReach, WORD_SEPARATOR, is_switch, names_password, passwords_in, possible_url_passwords,
+    register_guessed_secret, register_secret, url_passwords,
+};
 
-use super::url_passwords;
 use crate::exit::Failure;
-use crate::output::print_warning;
 
 /// The ID of the group of options that run scripts.
 pub(super) const SCRIPT_OPTIONS: &str = "script_options";
 
 /// The variable that stands for the password in a URL. Further ones get a number.
 const URL_PASSWORD_VARIABLE: &str = "REBOUND_URL_PASSWORD";
+/// The same for any other password in a command.
+const COMMAND_PASSWORD_VARIABLE: &str = "REBOUND_COMMAND_PASSWORD";
+
+/// The words that mark a secret anywhere in a variable's name, as in `SECRET_KEY_BASE`.
+const SECRET_NAME_PARTS: [&str; 4] = ["CREDENTIAL", "PASSWORD", "SECRET", "TOKEN"];
 
 /// The values of `--env` and `--plain-env`, if there are scripts to receive them.
 ///
@@ -75,6 +81,8 @@ pub(super) struct ProgramVariables {
     pub(super) plain: BTreeMap<String, String>,
     /// True with `--env '*'`, which concerns only programs.
     pub(super) inherits_all: bool,
+    /// The inherited variables whose names say that they are secrets.
+    inherited_secrets: Vec<(String, String)>,
 }
 
 impl ProgramVariables {
@@ -112,71 +120,78 @@ impl ProgramVariables {
             }
             variables.plain.insert(name, value);
         }
-        variables.warn_of_short_secrets();
+        if variables.inherits_all {
+            variables.register_inherited();
+        }
         Ok(variables)
     }
 
-    /// Makes a secret of the password of each URL in a program's `command`, or warns if it cannot.
-    pub(super) fn add_url_passwords(&mut self, command: &str) {
-        static WARNING: Once = Once::new();
+    /// Makes a secret of each password in the `command` of a program or a script.
+    pub(super) fn add_passwords(&mut self, command: &str) {
+        for (name, value) in self.inherited_secrets.clone() {
+            if SecretReach::of_guess(&value) == SecretReach::Anywhere && command.contains(&value) {
+                self.secret.entry(name).or_insert(value.into());
+            }
+        }
 
-        for password in url_passwords::find(command) {
+        for password in passwords_of(command) {
             // A URL that is itself a secret needs no second variable for its password. A password
             // that only contains another secret does.
             let is_part_of_secret = self
                 .secret
                 .values()
                 .any(|value| value.to_string_lossy().contains(&password));
-            let is_secret = is_part_of_secret
-                && !url_passwords::find(&self.conceal(command)).contains(&password);
+            let is_secret =
+                is_part_of_secret && !passwords_of(&self.conceal(command)).contains(&password);
             // With `--plain-env`, the user has said that the value may be shown.
-            let is_plain = self.plain.values().any(|value| value.contains(&password));
+            let is_plain = self.plain.values().any(|value| {
+                *value == password || passwords_in(value).contains(&password.as_str())
+            });
             if is_secret || is_plain {
                 continue;
             }
 
-            if password.len() < MIN_SECRET_BYTES {
-                WARNING.call_once(|| {
-                    print_warning(&format!(
-                        "reports show the password in the program's URL, because a value of \
-                         fewer than {MIN_SECRET_BYTES} bytes is not masked; use a longer one, or pass \
-                         the whole URL with --env"
-                    ));
-                });
-                continue;
-            }
-
-            let name = self.unused_url_variable();
+            let mut in_urls = command.split_whitespace().flat_map(url_passwords);
+            let name = self.unused_variable(if in_urls.contains(&password.as_str()) {
+                URL_PASSWORD_VARIABLE
+            } else {
+                COMMAND_PASSWORD_VARIABLE
+            });
             register_secret(&name, password.as_bytes());
             self.secret.insert(name, password.into());
         }
     }
 
-    fn unused_url_variable(&self) -> String {
-        let mut name = URL_PASSWORD_VARIABLE.to_owned();
+    /// Masks the passwords in the environment that programs inherit.
+    fn register_inherited(&mut self) {
+        for (name, value) in ProgramCommand::current_environment() {
+            let (Ok(name), Ok(value)) = (name.into_string(), value.into_string()) else {
+                continue;
+            };
+            if self.secret.contains_key(&name) || self.plain.contains_key(&name) {
+                continue;
+            }
+
+            for password in passwords_in(&value) {
+                register_guessed_secret(&name, password);
+            }
+            let is_named =
+                names_password(&name) || SECRET_NAME_PARTS.iter().any(|part| name.contains(part));
+            if is_named && !is_switch(&value) && !Path::new(&value).exists() {
+                register_guessed_secret(&name, &value);
+                self.inherited_secrets.push((name, value));
+            }
+        }
+    }
+
+    fn unused_variable(&self, base: &str) -> String {
+        let mut name = base.to_owned();
         let mut number = 1;
         while self.secret.contains_key(&name) || self.plain.contains_key(&name) {
             number += 1;
-            name = format!("{URL_PASSWORD_VARIABLE}_{number}");
+            name = format!("{base}_{number}");
         }
         name
-    }
-
-    fn warn_of_short_secrets(&self) {
-        // The options are parsed again for each scenario and each build.
-        static WARNING: Once = Once::new();
-        let names = (self.secret.iter())
-            .filter(|(_, value)| (1..MIN_SECRET_BYTES).contains(&value.len()))
-            .map(|(name, _)| name)
-            .join(", ");
-        if !names.is_empty() {
-            WARNING.call_once(|| {
-                print_warning(&format!(
-                    "--env {names}: a value of fewer than {MIN_SECRET_BYTES} bytes is not \
-                     masked; use a longer value, or --plain-env if it is no secret"
-                ));
-            });
-        }
     }
 
     /// Returns the placeholder and the value of each secret, longest first because one may contain
@@ -203,9 +218,18 @@ impl ProgramVariables {
     /// undone, so a printed command still replays the run.
     pub(super) fn conceal(&self, command: &str) -> String {
         self.placeholders()
-            .filter(|(_, value)| value.len() >= MIN_SECRET_BYTES)
-            .fold(command.to_owned(), |text, (name, value)| {
-                text.replace(&value, &name)
+            .fold(command.to_owned(), |mut text, (name, value)| {
+                let reach = SecretReach::of(&value);
+                let places = text
+                    .rmatch_indices(&value)
+                    .map(|(at, _)| at..at + value.len());
+                let places = places.filter(|place| {
+                    !place.is_empty() && reach.covers(text.as_bytes(), place.clone())
+                });
+                for place in places.collect_vec() {
+                    text.replace_range(place, &name);
+                }
+                text
             })
     }
 
@@ -216,6 +240,30 @@ impl ProgramVariables {
                 text.replace(&name, &value)
             })
     }
+}
+
+/// Masks the passwords of a child process that has this `command` and the whole environment.
+pub fn register_secrets_of_child(command: &[OsString]) {
+    let mut variables = ProgramVariables::default();
+    variables.register_inherited();
+    variables.add_passwords(&shell_words::join(
+        command.iter().map(|word| word.to_string_lossy()),
+    ));
+}
+
+/// Returns the passwords in a command of the shell's syntax.
+fn passwords_of(command: &str) -> Vec<String> {
+    let text = match shell_words::split(command) {
+        Ok(words) if shell_words::join(&words) == command => words.join(WORD_SEPARATOR),
+        Ok(_) | Err(_) => command.to_owned(),
+    };
+
+    // An option such as `--ask-pass` may be a flag, with the program's script after it.
+    let passwords = passwords_in(&text).into_iter();
+    passwords
+        .filter(|password| !Path::new(password).is_file())
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Parses `NAME=VALUE`, or looks up `NAME`. No error quotes a value, which may be a secret.

@@ -26,7 +26,7 @@ use signal_hook::flag;
 
 use self::program::ChildProgram;
 use crate::arguments::ci::CiArguments;
-use crate::arguments::{ModelOrServerArguments, RunArguments, session};
+use crate::arguments::{ModelOrServerArguments, RunArguments, register_secrets_of_child, session};
 use crate::commands::replay;
 use crate::exit::{Exit, Failure};
 use crate::interrupts;
@@ -153,7 +153,7 @@ fn serve(
     let is_stopped = stop_requests()?;
     let (plan, version) = arguments.version.load(&arguments.scenario)?;
     let group = arguments.group.as_deref();
-    let setting = SessionConfig::new(Arc::clone(&plan), version, arguments.seed, group);
+    let setting = SessionConfig::new(plan, version, arguments.seed, group);
     let options = ServeOptions {
         port: arguments.port,
         pace: arguments.pace,
@@ -162,6 +162,8 @@ fn serve(
         stays: !arguments.program.is_empty(),
     };
     let setting = setting.map_err(Failure::usage)?;
+    let plan = Arc::clone(&setting.plan);
+    register_secrets_of_child(&arguments.program);
     let server = SimServersOnLoopback::bind(setting, options).map_err(Failure::usage)?;
 
     let addresses = server.addresses();
@@ -201,6 +203,11 @@ fn serve(
         .map_err(Failure::usage)?;
     let (_, printed) = printing.into_inner();
     printed?;
+
+    // Without a program, a signal is the ordinary end of a session.
+    if program.is_some() && is_stopped() {
+        writer::mark_unfinished();
+    }
 
     let program_failure = match status {
         Some(status) if !status.success() => Some(Failure::new(

@@ -21,6 +21,7 @@ mod judging;
 mod jvm;
 mod known_failures;
 pub mod late_errors;
+mod leaks;
 mod loops;
 pub mod managed;
 pub mod network;

@@ -11,7 +11,7 @@ use super::{assert_in_order, lab_with, lossy_failover, output, report};
 use crate::sampling::{each_in_ci, few_or_more, one_in};
 
 /// Returns `text` with the diagrams and the timelines that pages embed.
-fn with_embedded_data(text: &str) -> String {
+pub(super) fn with_embedded_data(text: &str) -> String {
     let runs = text.split(|char: char| !char.is_ascii_alphanumeric() && !"+/=".contains(char));
     let mut all = String::new();
     for run in runs {
@@ -91,16 +91,6 @@ fn a_printed_command_has_plain_values_and_replays_without_showing_secrets() {
     let replay = lab.shell(&format!(r#"TOKEN="Zq7 it's" {command}"#));
     assert_eq!(replay.stderr, "");
     assert_in_order(&replay.stdout, &["prints: no primary for ${TOKEN}"]);
-}
-
-#[test]
-fn a_secret_that_is_too_short_to_mask_gets_one_warning() {
-    let lab = lab_with(json!([]));
-    let ended = lab.shell("rebound run s.json --env PIN=1234 --env T=Zq7madeup -- false");
-    let warnings = ended
-        .stderr
-        .matches("--env PIN: a value of fewer than 6 bytes");
-    assert_eq!(warnings.count(), 1, "{}", ended.stderr);
 }
 
 #[test]
@@ -208,15 +198,7 @@ fn a_test_saves_no_password_of_a_url() {
 }
 
 #[test]
-fn a_password_of_a_url_that_is_too_short_to_mask_gets_one_warning() {
-    let lab = lab_with(json!([]));
-    let ended = lab.shell("rebound run s.json -- false redis://:1234@db");
-    let warnings = ended.stderr.matches("the password in the program's URL");
-    assert_eq!(warnings.count(), 1, "{}", ended.stderr);
-}
-
-#[test]
-fn a_url_that_is_passed_with_env_needs_no_warning_and_no_second_variable() {
+fn a_url_that_is_passed_with_env_needs_no_second_variable() {
     let lab = lab_with(json!([]));
     for url in ["redis://:1234@db", "redis://:Zq7madeup@db"] {
         let ended = lab.shell(&format!(

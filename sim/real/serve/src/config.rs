@@ -98,7 +98,7 @@ impl SessionConfig {
         let listeners = plan.nodes.len() + plan.names.len() + plan.sentinels().count();
         Ok(SessionConfig {
             ports: (FIRST_PORT..).take(listeners).collect(),
-            plan,
+            plan: plan.with_own_password().map_or(plan, Arc::new),
             version,
             seed,
             group,

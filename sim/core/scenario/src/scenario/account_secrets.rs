@@ -1,14 +1,18 @@
-//! Keeps the passwords of `--set user=…` and `--set sentinel:requirepass=…` in variables.
+//! Keeps a scenario's `password`, and those of `--set user=…` and `--set sentinel:requirepass=…`, in
+//! variables.
 //!
 //! The scenario gets a reference such as `${REBOUND_PASSWORD_APP}`, so it can be saved and shown.
 //! Only the plan with which programs run has the password itself.
 
 use std::fmt;
 
+use rebound_server::text::register_secret;
+use serde_json::Value;
+
 use super::config_line::{join_config_words, split_config_line};
 use super::passwords::{is_placeholder, variable_in};
 use super::resolve::is_access_setting;
-use super::{Plan, ScenarioError};
+use super::{Plan, ScenarioError, ScenarioOverride};
 
 /// The signs by which an ACL rule adds or removes a password or its hash.
 const PASSWORD_SIGNS: [char; 4] = ['>', '<', '#', '!'];
@@ -41,6 +45,20 @@ fn variable_name(target: Option<&str>, user: Option<&str>) -> String {
 /// Returns whether a word already stands in for a password.
 fn is_concealed(word: &str) -> bool {
     is_placeholder(word) || variable_in(word).is_some()
+}
+
+/// Conceals the `password` field of a scenario, and returns its value.
+pub(super) fn conceal_client_password(document: &mut Value) -> Option<AccountSecret> {
+    let field = document.get_mut("password")?;
+    let password = match &*field {
+        Value::String(text) if !text.is_empty() && !is_concealed(text) => text.clone(),
+        Value::Number(number) => number.to_string(),
+        _ => return None,
+    };
+
+    let variable = variable_name(None, None);
+    *field = format!("${{{variable}}}").into();
+    Some(AccountSecret { variable, password })
 }
 
 /// Conceals the value of `requirepass` for the Sentinels that `target` names.
@@ -114,6 +132,32 @@ fn fill_in_word(word: &mut String, lookup: VariableLookup<'_>) -> Result<(), Str
 }
 
 impl Plan {
+    /// Returns each variable that the scenario refers to, if its file or `--set` had the password.
+    pub fn secrets(&self) -> impl Iterator<Item = (&str, &str)> {
+        let own = self.client_secret.iter();
+        own.map(|secret| (&*secret.variable, &*secret.password))
+            .chain(self.overrides.iter().flat_map(ScenarioOverride::secrets))
+    }
+
+    /// Returns the plan whose nodes require the `password` of the scenario's file, if it had one.
+    pub fn with_own_password(&self) -> Option<Plan> {
+        let secret = self.client_secret.as_ref()?;
+        register_secret(&secret.variable, secret.password.as_bytes());
+        Some(Plan {
+            password: Some(secret.password.clone()),
+            ..self.clone()
+        })
+    }
+
+    /// Returns how a saved copy of the scenario spells `password`, if it can have that password.
+    pub fn written_password(&self, password: &str) -> Option<String> {
+        if self.client_secret.is_some() && password == self.shared_password() {
+            return self.document.password.clone();
+        }
+        let is_public = password.is_empty() || password == self.shared_password();
+        (is_public || is_concealed(password)).then(|| password.to_owned())
+    }
+
     /// Replaces each reference to a variable in the access settings with its value.
     pub(super) fn fill_in_passwords(
         &mut self,

@@ -14,8 +14,9 @@ pub use file_name::portable_file_name;
 pub use name::QuotedName;
 pub use number::grouped;
 pub use secrets::{
-    MIN_SECRET_BYTES, SECRET_NAME_ENDINGS, excerpt, is_password_setting, mask_secret_bytes,
-    mask_secrets, names_secret, possible_url_passwords, register_secret, url_passwords,
+    SECRET_NAME_ENDINGS, SecretMatcher, SecretReach, WORD_SEPARATOR, excerpt, is_password_setting,
+    is_switch, mask_secret_bytes, mask_secrets, names_password, names_secret, passwords_in,
+    possible_url_passwords, register_guessed_secret, register_secret, url_passwords,
     words_before_credentials,
 };
 pub use shell::{shell_path, shell_word};

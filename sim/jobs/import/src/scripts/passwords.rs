@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use itertools::Itertools;
 use rebound_host::script_folder::ScriptPod;
-use rebound_sim::text::{is_password_setting, names_secret, url_passwords};
+use rebound_sim::text::{SecretReach, is_password_setting, names_password, url_passwords};
 use regex_lite::Regex;
 
 use crate::directive::sha256;
@@ -20,23 +20,7 @@ const NAME_VARIABLES: &str = "*HOST* *NAME* *USER *SET *PORT* *MODE *SERVICE *NO
 /// Returns whether `password` is unlike any word, name or number of a script. Any other is replaced
 /// only where a password is expected.
 fn is_distinct(password: &str) -> bool {
-    let is_word = password
-        .chars()
-        .all(|char| char.is_ascii_lowercase() || "-_".contains(char));
-    password.len()
-        >= if is_word || password.parse::<u64>().is_ok() {
-            9
-        } else {
-            6
-        }
-        || is_unknown(password)
-}
-
-/// Returns whether a variable's name says that its value is a secret.
-fn names_password(name: &str) -> bool {
-    let name = name.to_ascii_uppercase();
-    let is_directory = matches!(&*name, "PWD" | "OLDPWD");
-    (names_secret(&name) || name.ends_with("_KEY")) && !is_directory && !name.contains("EMPTY")
+    SecretReach::of_guess(password) == SecretReach::Anywhere || is_unknown(password)
 }
 
 /// Returns the characters that separate the parts of `text`, if it is an expression of `sed` or `awk`.

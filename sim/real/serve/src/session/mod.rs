@@ -1,5 +1,6 @@
 //! A recording of real clients' actions, and its conversion to a scenario that can be replayed.
 
+mod credentials;
 mod file;
 
 pub use file::ClientRecordingFile;
@@ -11,6 +12,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::RunChoices;
 use rebound_sim::trace::NoTrace;
 
+use self::credentials::SentPasswords;
 use crate::bridge::{RealClientBridge, ReplayClientIo};
 use crate::config::SessionConfig;
 use crate::report::WireTrafficReport;
@@ -77,6 +79,34 @@ impl RealClientRecording {
         let identities = recorded.commands.clients.by_program.concat();
         recorded.session = (file.to_owned(), steps);
         Some((config.plan_with(&identities, recorded), wire))
+    }
+
+    /// Returns the session as it is saved, in which placeholders replace all secrets.
+    fn without_secrets(&self) -> RealClientRecording {
+        let plan = &self.setting.plan;
+        let mut passwords = SentPasswords::new(plan);
+        let mut steps = self.steps.clone();
+        for step in &mut steps {
+            if let ClientAction::Send { words, .. } = &mut step.action {
+                *words = passwords.conceal(words);
+            }
+        }
+
+        let mut saved = RealClientRecording {
+            setting: self.setting.clone(),
+            steps,
+            digest: self.digest.clone(),
+        };
+        if saved.steps != self.steps {
+            // A reply can repeat a word of its request.
+            let password = plan
+                .password
+                .as_ref()
+                .and_then(|it| plan.written_password(it));
+            Arc::make_mut(&mut saved.setting.plan).password = password;
+            saved.accept_current_replies();
+        }
+        saved
     }
 
     /// Accepts the replies that the current model gives to the recorded steps, so that

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::MIN_SECRET_BYTES;
+use super::reach::SecretReach;
 use super::spellings::spellings_of;
 use super::unescape::unescaped_layers;
 
@@ -25,8 +26,11 @@ struct SecretSpelling {
 type SecretMatch<'a> = (Range<usize>, &'a str);
 
 /// A set of secrets.
-pub(super) struct SecretMatcher {
+#[derive(Default)]
+pub struct SecretMatcher {
     spellings: Vec<SecretSpelling>,
+    /// The secrets that count only in some places.
+    limited: Vec<(SecretSpelling, SecretReach)>,
     /// For each run of [`MIN_SECRET_BYTES`], the index of each spelling that has it, and its offset.
     windows: BTreeMap<Vec<u8>, Vec<(usize, usize)>>,
 }
@@ -35,14 +39,26 @@ impl SecretMatcher {
     pub(super) const fn new() -> SecretMatcher {
         SecretMatcher {
             spellings: Vec::new(),
+            limited: Vec::new(),
             windows: BTreeMap::new(),
         }
     }
 
-    pub(super) fn add(&mut self, name: &str, value: &[u8]) {
-        for bytes in spellings_of(value) {
-            let placeholder = format!("${{{name}}}");
-            let spelling = SecretSpelling { bytes, placeholder };
+    /// Makes `placeholder` replace `value` within `reach`.
+    pub fn add(&mut self, placeholder: &str, value: &[u8], reach: SecretReach) {
+        let spell = |bytes| SecretSpelling {
+            bytes,
+            placeholder: placeholder.to_owned(),
+        };
+        if reach != SecretReach::Anywhere {
+            let secret = (spell(value.to_vec()), reach);
+            if !value.is_empty() && !self.limited.contains(&secret) {
+                self.limited.push(secret);
+            }
+            return;
+        }
+
+        for spelling in spellings_of(value).into_iter().map(spell) {
             if self.spellings.contains(&spelling) {
                 continue;
             }
@@ -54,8 +70,9 @@ impl SecretMatcher {
         }
     }
 
-    pub(super) fn mask<'t>(&self, text: &'t [u8]) -> Cow<'t, [u8]> {
-        if self.spellings.is_empty() {
+    /// Replaces each secret in `text` by its placeholder.
+    pub fn mask<'t>(&self, text: &'t [u8]) -> Cow<'t, [u8]> {
+        if self.spellings.is_empty() && self.limited.is_empty() {
             return text.into();
         }
 
@@ -92,7 +109,10 @@ impl SecretMatcher {
             if let Some(length) = self.leading_placeholder(&text[at..]) {
                 // Text can be masked twice, and a name can contain a secret.
                 at += length;
-            } else if let Some((length, placeholder)) = self.leading_secret(&text[at..]) {
+            } else if let Some((length, placeholder)) = self
+                .leading_secret(&text[at..])
+                .max(self.limited_secret_at(text, at))
+            {
                 matches.push((at..at + length, placeholder));
                 // Another secret may begin within the end of this one.
                 at += length.saturating_sub(MIN_FRAGMENT_BYTES) + 1;
@@ -107,10 +127,21 @@ impl SecretMatcher {
         if !text.starts_with(b"${") {
             return None;
         }
-        let mut placeholders = self.spellings.iter().map(|spelling| &spelling.placeholder);
-        placeholders
+        let limited = self.limited.iter().map(|(spelling, _)| spelling);
+        (self.spellings.iter().chain(limited))
+            .map(|spelling| &spelling.placeholder)
             .find(|name| text.starts_with(name.as_bytes()))
             .map(String::len)
+    }
+
+    fn limited_secret_at(&self, text: &[u8], at: usize) -> Option<(usize, &str)> {
+        let matches = self.limited.iter().filter(|(spelling, reach)| {
+            text[at..].starts_with(&spelling.bytes)
+                && reach.covers(text, at..at + spelling.bytes.len())
+        });
+        matches
+            .map(|(spelling, _)| (spelling.bytes.len(), spelling.placeholder.as_str()))
+            .max()
     }
 
     /// Returns the length and the placeholder of the best match at the start of `text`.

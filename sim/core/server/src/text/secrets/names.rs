@@ -20,6 +20,36 @@ const PASSWORD_SETTINGS: [&str; 7] = [
 /// the options of `HELLO` and `MIGRATE`, and the account with which a replica logs in.
 const LOGIN_WORDS: [&str; 4] = ["auth", "auth2", "masteruser", "primaryuser"];
 
+/// The values with which a name such as `auth` is only a switch.
+const SWITCH_VALUES: [&str; 10] = [
+    "", "0", "1", "false", "no", "none", "off", "on", "true", "yes",
+];
+
+/// The endings of the names of keys that are secrets, unlike the keys of a database.
+const KEY_ENDINGS: [&str; 6] = [
+    "_key",
+    "access-key",
+    "api-key",
+    "apikey",
+    "private-key",
+    "secret-key",
+];
+
+/// Returns whether the value of a name such as `auth` only turns something on or off.
+pub fn is_switch(value: &str) -> bool {
+    is_one_of(value.as_bytes(), &SWITCH_VALUES)
+}
+
+/// Like [`names_secret`], for the options and the variables of any program.
+pub fn names_password(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let is_key = KEY_ENDINGS.iter().any(|ending| name.ends_with(ending));
+    let is_directory = matches!(&*name, "pwd" | "oldpwd");
+    let is_flag = name.starts_with("--no-") || name.contains("empty");
+    let is_other_word = name.ends_with("askpass") || name.ends_with("bypass");
+    (names_secret(&name) || is_key) && !is_directory && !is_flag && !is_other_word
+}
+
 /// Returns whether a name, such as `sentinelPassword` or `ldap.bind_passwd`, says that its value is
 /// a secret. Use this only where a name is expected, since a key can end like one.
 pub fn names_secret(name: impl AsRef<[u8]>) -> bool {

@@ -8,7 +8,11 @@ use crate::text::{quoted, truncate};
 fn masked(secrets: &[(&str, &str)], text: &str) -> String {
     let mut matcher = SecretMatcher::new();
     for (name, value) in secrets {
-        matcher.add(name, value.as_bytes());
+        matcher.add(
+            &format!("${{{name}}}"),
+            value.as_bytes(),
+            SecretReach::of(value),
+        );
     }
     String::from_utf8_lossy(&matcher.mask(text.as_bytes())).into_owned()
 }
@@ -58,6 +62,22 @@ fn long_parts_are_masked_and_ordinary_words_are_not() {
             "debug: the sentinel of redis",
         ),
         ("SECRET ${MY_SECRET}", "${MY_SECRET} ${MY_SECRET}"),
+    ] {
+        assert_eq!(masked(&secrets, text), expected);
+    }
+}
+
+#[test]
+fn a_short_secret_is_masked_only_where_it_cannot_be_other_text() {
+    let secrets = [("MIXED", "Zq7x"), ("WORD", "redis")];
+    for (text, expected) in [
+        ("bad login Zq7x, Zq7xy", "bad login ${MIXED}, Zq7xy"),
+        ("redis://:redis@redis", "redis://:${WORD}@redis"),
+        (
+            "redis-cli -a redis GET redis",
+            "redis-cli -a ${WORD} GET redis",
+        ),
+        ("{'password': 'redis'}", "{'password': '${WORD}'}"),
     ] {
         assert_eq!(masked(&secrets, text), expected);
     }

@@ -1,16 +1,13 @@
 //! The passwords in URLs, such as `redis://app:PASSWORD@db:6379`.
 
 use super::MIN_SECRET_BYTES;
-use super::names::names_secret;
+use super::names::{is_switch, names_secret};
 
 /// Libraries add to these, as in `rediss`, `valkey+sentinel` and Lettuce's `redis-sentinel`.
 const VALKEY_SCHEME_PARTS: [&str; 3] = ["redis", "valkey", "sentinel"];
 
 /// The characters that end the host of a URL.
 const PATH_STARTS: [char; 2] = ['/', '?'];
-
-/// The values with which a parameter such as `auth` is only a switch.
-const SWITCH_VALUES: [&str; 7] = ["0", "1", "false", "no", "none", "true", "yes"];
 
 /// No port has this many digits.
 const TOO_MANY_PORT_DIGITS: usize = 6;
@@ -94,7 +91,7 @@ fn passwords_of_parameters(url: &str) -> Vec<&str> {
     let mut passwords = Vec::new();
     for (name, value) in query.split('&').filter_map(|pair| pair.split_once('=')) {
         let value = value.trim_end_matches(['"', '\'']);
-        if names_secret(name) && !SWITCH_VALUES.contains(&value) {
+        if names_secret(name) && !is_switch(value) {
             passwords.push(value);
         }
     }
