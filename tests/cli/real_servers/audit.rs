@@ -394,7 +394,7 @@ fn the_crash_of_a_sentinel_at_a_promotion_is_a_known_hazard() {
 #[test]
 fn a_build_is_not_audited_against_itself_or_its_copy() {
     let workspace = Workspace::new();
-    let server = workspace.fake_server("serve", "-O0");
+    let server = workspace.fake_server("serve", "-rdynamic");
     let copy = workspace.path().join("copy");
     std::fs::copy(&server, &copy).unwrap();
 
