@@ -1,5 +1,6 @@
 //! End-to-end tests of the fix that `run` and `sweep` give for their main finding.
 
+mod adverse;
 mod bouncing;
 mod holdout;
 

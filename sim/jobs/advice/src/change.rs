@@ -77,7 +77,9 @@ impl Situation<'_> {
     pub(crate) fn diagnosed(&self) -> Vec<Change> {
         let mut changes = self.candidates();
         changes.retain(|change| {
-            let is_harmless = !change.remedy.has(Property::RisksData) && !change.hides_harm;
+            let is_risky =
+                change.remedy.has(Property::RisksData) || !change.remedy.worsens.is_empty();
+            let is_harmless = !is_risky && !change.hides_harm;
             let exists = !change.is_unreleased() && change.is_simulated(self.plan);
             change.basis == ChangeBasis::Diagnosis && is_harmless && exists
         });

@@ -10,6 +10,7 @@
 //!
 //! `programs` has the advice of `rebound test`, which cannot rerun a changed program.
 
+mod adverse;
 pub mod change;
 pub mod client_sentences;
 pub mod fix;

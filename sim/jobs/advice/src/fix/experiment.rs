@@ -31,7 +31,7 @@ const MAX_SCREENING_SEEDS: usize = 4;
 #[derive(Clone)]
 pub enum ChangeScreening {
     Assessed(ChangeAssessment),
-    /// Its runs prove no gain, for this reason.
+    /// Its runs prove no gain, or it does harm in other runs, for this reason.
     Incomparable(String),
 }
 
@@ -241,6 +241,9 @@ impl<X: RunExecutor> ChangeExperiment for ScenarioExperiment<'_, '_, X> {
             && healthy.denies_service()
         {
             problem = Some("it leaves commands unserved even without a fault".to_owned());
+        }
+        if problem.is_none() && assessment.is_accepted() {
+            problem = self.reruns.adverse_veto(changes)?;
         }
         let is_comparable = problem.is_none();
 

@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use itertools::Itertools;
 use rebound_diagnosis::report::ExplainedOutage;
-use rebound_sim::results::{Harm, RunHarm, RunReport};
+use rebound_sim::results::{Harm, Margin, RunHarm, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
+use rebound_view::grouped;
 
 use super::harm::TargetHarm;
-use super::pairs::RunPair;
+use super::pairs::{PairedRuns, RunPair};
+use crate::adverse::AdverseFault;
 use crate::change::{Change, ChangeId, ChangeSet};
 
 /// To build a world and its report costs about as much as this many events.
@@ -21,6 +24,9 @@ const RUNS_PER_EXPLANATION: u64 = 3;
 /// The most events of a run without faults in a search with a budget, which they do not count
 /// towards. A change that harms a healthy deployment does so from the start.
 const HEALTHY_EVENTS: u64 = 50_000;
+
+/// The seeds of a fault that a change is known to worsen. Its race shows in about every second one.
+const ADVERSE_SEEDS: u64 = 6;
 
 /// The results of one run.
 #[derive(Clone)]
@@ -117,6 +123,8 @@ pub struct Reruns<'x, X> {
     /// The runs without any step or fault.
     healthy_runs: BTreeMap<RerunKey, Option<Rerun>>,
     outages: BTreeMap<RerunKey, Vec<ExplainedOutage>>,
+    /// The answers of [`Self::adverse_veto`], by the settings that were tested.
+    adverse_vetoes: BTreeMap<Vec<ChangeId>, Option<String>>,
 }
 
 fn key(changes: &[Change], seed: u64) -> RerunKey {
@@ -136,6 +144,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
             runs: BTreeMap::new(),
             healthy_runs: BTreeMap::new(),
             outages: BTreeMap::new(),
+            adverse_vetoes: BTreeMap::new(),
         }
     }
 
@@ -268,6 +277,65 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
         let rerun = self.executor.execute(&healthy)?;
         self.healthy_runs.insert(key, rerun.clone());
         Ok(rerun)
+    }
+
+    /// Tests the settings among `changes` against the faults that they are known to worsen. Returns
+    /// the reason to withhold them, as a clause.
+    pub(crate) fn adverse_veto(&mut self, changes: &[Change]) -> Result<Option<String>, X::Error> {
+        // The other changes edit the steps or the clients, which those scenarios replace.
+        let mut settings = changes.to_vec();
+        settings.retain(|change| change.remedy.is_setting());
+        let ids = settings.iter().map(Change::id).collect_vec();
+        if let Some(known) = self.adverse_vetoes.get(&ids) {
+            return Ok(known.clone());
+        }
+
+        let mut veto = None;
+        for &fault in settings.iter().flat_map(|change| change.remedy.worsens) {
+            if veto.is_none() {
+                veto = self.test_against(fault, &settings)?;
+            }
+        }
+        self.adverse_vetoes.insert(ids, veto.clone());
+        Ok(veto)
+    }
+
+    fn test_against(
+        &mut self,
+        fault: AdverseFault,
+        settings: &[Change],
+    ) -> Result<Option<String>, X::Error> {
+        let untested = format!("no run could show that it is safe if {fault}");
+        let Some(plan) = fault.scenario(&self.case.plan) else {
+            return Ok(Some(untested));
+        };
+        let case = PlannedRun {
+            plan: Arc::new(plan),
+            keeps_choices: false,
+            ..self.case
+        };
+        let mut reruns = Reruns::new(self.executor, case);
+        reruns.budget = self.budget;
+
+        let mut pairs = PairedRuns::default();
+        for seed in 0..ADVERSE_SEEDS {
+            let pair = reruns.pair(settings, seed, 0)?;
+            self.budget = reruns.budget;
+            self.is_exhausted |= reruns.is_exhausted;
+            let Some(pair) = pair else {
+                return Ok(Some(untested));
+            };
+
+            pairs.0.push(pair);
+            let [before, after] = pairs.totals(|run| run.harm.amount(Harm::LostData));
+            if Margin::COUNT_OF_CHANGE.is_worse(after, before) {
+                let [before, after] = [before, after].map(grouped);
+                return Ok(Some(format!(
+                    "it loses {after} writes instead of {before} if {fault}"
+                )));
+            }
+        }
+        Ok(None)
     }
 
     /// Lets `execute_all` run each candidate with each seed, which it can do on several threads. It

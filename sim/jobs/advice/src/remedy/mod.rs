@@ -8,6 +8,7 @@ use itertools::Itertools;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Behaviour, Remedy as ProposedRule};
 
+use crate::adverse::AdverseFault;
 use crate::patch::{ScenarioPatch, TimelineStepEdit};
 use crate::setting_edit::{SettingEdit, override_texts};
 use crate::steps::{HandOverProcedure, TopologyChange};
@@ -31,6 +32,8 @@ pub struct Remedy {
     pub(crate) caution: Option<&'static str>,
     pub steps: Steps,
     pub(crate) properties: &'static [Property],
+    /// The faults that it is known to worsen. It is offered only if they lose no more writes with it.
+    pub(crate) worsens: &'static [AdverseFault],
 }
 
 /// A scenario with a harm.
@@ -117,7 +120,7 @@ pub enum Property {
     SuitsDeployments,
     /// The customers of a managed service can make this change of its topology.
     SuitsManagedServices,
-    /// Every client library can do it, so a preset of a real one gets it too.
+    /// Every client library that it changes can do it, so a preset of a real one gets it too.
     SuitsAnyLibrary,
 
     /// It loses more data in a failure or a race that one scenario need not show.

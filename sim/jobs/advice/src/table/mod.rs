@@ -34,6 +34,7 @@ const ROW: Remedy = Remedy {
     caution: None,
     steps: Steps::InSentence,
     properties: &[],
+    worsens: &[],
 };
 
 impl Remedy {

@@ -10,6 +10,7 @@ use rebound_trial::features::{has_shutdown_failover, oldest_version};
 
 use super::ROW;
 use super::topology::replicas_by_primary;
+use crate::adverse::AdverseFault::{QuickRestart, Stall};
 use crate::remedy::Property::*;
 use crate::remedy::Text::Fixed;
 use crate::remedy::{Edit, Remedy, Situation, Steps};
@@ -31,8 +32,7 @@ pub const MAX_LAG_SECONDS: u64 = 3;
 const SAFE_DETECTION_PRICE: &str =
     "A stall of that length, such as a slow command, causes a failover.";
 const FAST_DETECTION_PRICE: &str = "A stall of that length, such as a slow command, causes a needless \
-    failover, which can lose writes. A primary that restarts at once can race with its failover, and \
-    the writes that it accepts meanwhile are lost.";
+    failover, which can lose writes.";
 
 pub(super) const ROWS: &[Remedy] = &[
     Remedy {
@@ -158,6 +158,7 @@ pub(super) const ROWS: &[Remedy] = &[
         price: FAST_DETECTION_PRICE,
         steps: Steps::SetOnSentinels,
         properties: &[RisksData, RisksDataByDegree],
+        worsens: &[QuickRestart, Stall],
         ..ROW
     },
     Remedy {
@@ -210,6 +211,7 @@ pub(super) const ROWS: &[Remedy] = &[
         price: "A restart of the primary causes a failover even if loading would end soon. If it \
                 ends during that failover, the old primary accepts writes that are then lost.",
         steps: Steps::SetUnseenOnSentinels,
+        worsens: &[QuickRestart],
         ..ROW
     },
     Remedy {
@@ -266,6 +268,7 @@ pub(super) const ROWS: &[Remedy] = &[
         price: FAST_DETECTION_PRICE,
         steps: Steps::SetOnNodes,
         properties: &[RisksData, RisksDataByDegree],
+        worsens: &[QuickRestart, Stall],
         ..ROW
     },
     Remedy {
