@@ -123,20 +123,20 @@ def measure(processes: list[PlainProcess], drill: str, downtime: float) -> Harm:
     return Harm(math.inf if needs_restart else outage, is_lost)
 
 
-def predict(rebound: Path, case: Deployment, entry: int, nodes: list[PlainProcess]) -> tuple[Harm, float]:
-    """Returns the answer from the state that the port `entry` leads to, and the fault's length."""
+def predict(rebound: Path, case: Deployment, ports: list[int], nodes: list[PlainProcess]) -> tuple[Harm, float]:
+    """Returns the answer from the state that the `ports` lead to, and the fault's length."""
     with ExitStack() as cleanup:
         monitors = [cleanup.enter_context(socket.create_connection((HOST, n.port))) for n in nodes]
         for monitor in monitors:
             monitor.sendall(b"AUTH probe probe\r\nMONITOR\r\n")
         login = " -a a" if "requirepass" in nodes[0].original.read_text() else ""
-        cli = f"--cli=valkey-cli -h {HOST} -p {entry}{login}"
+        clis = [f"--cli=valkey-cli -h {HOST} -p {port}{login}" for port in ports]
         options = [f"--drill={case.drill}", "--max-lost-writes=0", "--no-variations", "--format=json"]
         # The outage depends on the clients, so they must resemble the one prompt writer.
         client = "sentinel-aware" if case.sentinels else "warm"
         options += [f"--client={client}", "--clients=1", "--no-advice"]
         options += [f"--set={timeout}=200ms" for timeout in ("command_timeout", "dial_timeout")]
-        report = json.loads(run_rebound(rebound, "drill", cli, *options))
+        report = json.loads(run_rebound(rebound, "drill", *clis, *options))
         for monitor in monitors:
             commands = monitor.recv(1 << 20).decode().splitlines()[2:]
             if not commands or not all(map(READ_ONLY.search, commands)):
@@ -160,8 +160,11 @@ def run_trial(rebound: Path, server: Path, case: Deployment, trial: int) -> tupl
         processes = [PlainProcess(server, Path(folder, name), cleanup) for name in names]
         start = start_cluster if CLUSTER in case.lines.get("node", []) else start_with_sentinels
         start(case.lines, processes)
-        entry = processes[trial % 3 - 1].port
-        predicted, downtime = predict(rebound, case, entry, processes[: case.nodes])
+        ports = [processes[trial % 3 - 1].port]
+        # No server lists its Sentinels.
+        if case.sentinels and ports != [processes[-1].port]:
+            ports.append(processes[-1].port)
+        predicted, downtime = predict(rebound, case, ports, processes[: case.nodes])
         return predicted, measure(processes, case.drill, downtime)
 
 

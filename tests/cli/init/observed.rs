@@ -56,6 +56,41 @@ fn the_users_cli_finds_the_other_nodes_and_saves_no_secret() {
     assert!(refusal(&lab, "--cli 'AUTH=canary sh cli'").contains("no variable"));
 }
 
+/// A primary on which a stranger has published a hello message, and a Sentinel with one peer.
+const ANNOUNCING_CLI: &str = r#"echo "$*" >> asked
+case "$*" in
+*"-h peer"*INFO) printf 'run_id:peer\nsentinel_masters:1\nredis_mode:sentinel\n' ;;
+*"-h db"*INFO) printf 'run_id:db\nvalkey_version:8.0.1\nrole:master\n' ;;
+*"-h watcher"*INFO) printf 'run_id:watcher\nsentinel_masters:1\nredis_mode:sentinel\n' ;;
+*"MASTER shop") printf '1) "%s"\n' name shop ip db port 1 flags master quorum 2 ;;
+*SENTINELS*) printf '1) "%s"\n' name peer ip peer port 2 flags sentinel ;;
+*REPLICAS*) echo '(empty array)' ;;
+*CONFIG*) printf '1) "%s"\n' appendonly yes ;;
+*LIST) echo "id=1 addr=stranger:1 name=sentinel-1-cmd flags=N" ;;
+*SUBSCRIBE*) echo '3) "stranger,2,id,0,shop,db,1,0"' ;;
+esac"#;
+
+#[test]
+fn an_address_that_only_a_hello_message_names_gets_no_credentials() {
+    let lab = lab();
+    lab.write("cli", ANNOUNCING_CLI);
+    lab.write("file", "sentinel monitor shop db 1 2");
+    let server = "--cli 'sh cli -a canary -h db'";
+    let names_stranger = |more: &str| {
+        let report = init(&lab, &format!("{server} {more}"));
+        let unknowns = report["scenario"]["unknowns"].to_string();
+        unknowns.contains("only a hello message names stranger:2")
+    };
+
+    assert!(names_stranger(""));
+    assert!(!names_stranger("file"));
+    assert!(!names_stranger("--cli 'sh cli -a canary -h watcher'"));
+
+    let asked = lab.read("asked");
+    assert!(asked.contains("-h peer -p 2"), "{asked}");
+    assert!(!asked.contains("stranger"), "{asked}");
+}
+
 #[test]
 fn replies_can_be_concatenated_in_any_order() {
     let lab = lab();

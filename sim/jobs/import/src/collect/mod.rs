@@ -22,7 +22,7 @@ use rebound_host::info::member;
 use rebound_sim::scenario::MAX_NODES;
 
 use crate::directive::ConfigDirective;
-use crate::files::{ClientList, InfoOutput, SentinelReplyEntry, parse_pairs};
+use crate::files::{ClientList, InfoOutput, ONLY_ANNOUNCED, SentinelReplyEntry, parse_pairs};
 use crate::source::InputPlace;
 pub use cli::CliCommand;
 pub use passwords::PasswordMask;
@@ -78,6 +78,10 @@ pub enum CollectError {
     GaveUp,
     #[error("Sentinels are connected, but none announced its address")]
     SilentSentinels,
+    #[error(
+        "{ONLY_ANNOUNCED} {0}, so it was not asked; if that Sentinel is yours, add a --cli or a URL for it"
+    )]
+    UnlistedSentinel(String),
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -118,8 +122,11 @@ struct AskedInstance<'c> {
     /// The address by which the others know it.
     name: Option<InstanceAddress>,
     run_id: Option<String>,
-    /// The addresses in its replies.
+    /// The members that it lists, which get the user's credentials.
     neighbours: Vec<InstanceAddress>,
+    /// A Sentinel that has announced itself there. Any client can publish such a message, so the
+    /// address gets no credentials.
+    announced: Option<InstanceAddress>,
     /// Each request with its redacted reply.
     replies: Vec<(String, String)>,
 }
@@ -132,6 +139,7 @@ impl<'c> AskedInstance<'c> {
             target,
             run_id: None,
             neighbours: Vec::new(),
+            announced: None,
             replies: Vec::new(),
         }
     }
@@ -216,7 +224,7 @@ struct Collector<'c> {
     timeouts: usize,
 }
 
-/// Returns the replies of the commands' servers and of all that they know, without secrets.
+/// Returns the replies of the commands' servers and of the members that they list, without secrets.
 /// `announce` is told of each server before it is asked.
 ///
 /// # Errors
@@ -253,7 +261,14 @@ pub fn collect(
     }
 
     let mut text = String::new();
-    for instance in &collector.instances {
+    for instance in &mut collector.instances {
+        if let Some(address) = instance.announced.take()
+            && !collector.has_topology
+        {
+            let error = CollectError::UnlistedSentinel(address.to_string());
+            instance.fail("SUBSCRIBE", &error);
+        }
+
         let prompt = instance
             .name
             .as_ref()
@@ -357,38 +372,38 @@ impl<'c> Collector<'c> {
             self.has_subscribed = true;
             // The command itself may take seconds to start, as the time of `CLIENT LIST` shows.
             match self.find_sentinels(instance, HELLO_PERIOD + 2 * began.elapsed()) {
-                Ok(0) if has_sentinels.is_some() => {
+                Ok(()) if instance.announced.is_none() && has_sentinels.is_some() => {
                     instance.fail("SUBSCRIBE", &CollectError::SilentSentinels)
                 }
-                Ok(_) => {}
+                Ok(()) => {}
                 Err(error) => instance.fail("SUBSCRIBE", &error),
             }
         }
     }
 
-    /// Listens for the Sentinels' announcements, which alone have their ports, and counts them.
+    /// Listens for the Sentinels' announcements, which name the service and have their ports.
     fn find_sentinels(
         &mut self,
         instance: &mut AskedInstance<'_>,
         time: Duration,
-    ) -> Result<usize, CollectError> {
+    ) -> Result<(), CollectError> {
         let messages = instance.cli.ask(
             instance.target.as_ref(),
             &["SUBSCRIBE", "__sentinel__:hello"],
             time,
         )?;
 
-        let mut count = 0;
         let distinct: BTreeSet<&str> = messages.split(['"', '\n']).collect();
         for text in distinct {
             let fields: Vec<&str> = text.split(',').collect();
-            if let [host, port, _, _, service, _, _, _] = fields[..] {
+            if let [host, port, _, _, service, _, _, _] = fields[..]
+                && let Some(address) = InstanceAddress::new(host, port)
+            {
                 self.service.get_or_insert(service.to_owned());
-                instance.learn("SUBSCRIBE", host, port);
-                count += 1;
+                instance.announced.get_or_insert(address);
             }
         }
-        Ok(count)
+        Ok(())
     }
 
     fn read_cluster(&mut self, instance: &mut AskedInstance<'_>) {

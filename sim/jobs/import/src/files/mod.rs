@@ -30,6 +30,7 @@ pub use detect::is_deployment_file;
 use detect::{EXPECTED, InitInputContent};
 pub use haproxy::{ImportedProxy, ProxyFile};
 pub use info::InfoOutput;
+pub(crate) use observed::ONLY_ANNOUNCED;
 pub(crate) use reply::parse_pairs;
 pub use sentinel_reply::SentinelReplyEntry;
 pub use terminal::is_notice;

@@ -12,6 +12,9 @@ use crate::notes::ImportNotes;
 use crate::process::{ProcessConfig, SecondStart};
 use crate::source::{is_listed, node_name};
 
+/// The words that stand among saved replies before the address of a Sentinel that was not asked.
+pub(crate) const ONLY_ANNOUNCED: &str = "only a hello message names";
+
 /// A reply may be from another container, or from after a failover, so these stay as a manifest has them.
 const IDENTITY: &str = "port replicaof bind dir *-announce-*";
 /// A reply with all of these is that to `CONFIG GET *`, or as good.
@@ -130,10 +133,13 @@ impl InitInputs {
         let is_dispensable =
             (lacks_settings && self.has_server_file()) || text.contains("(CLIENT LIST");
 
+        let has_sentinel_file = self.processes.iter().any(|process| process.is_sentinel);
+        let is_replaced = has_sentinel_file && text.contains(ONLY_ANNOUNCED);
+
         let result = format!("{text}, so the drill has defaults, or the values of other inputs.");
         if let Some(name) = left_out.find(|name| Some(&**name) == server) {
             notes.assume(format!("{name} is down, and stays down in the drill."));
-        } else if is_explained && is_dispensable {
+        } else if is_replaced || (is_explained && is_dispensable) {
             notes.assume(result);
         } else if lacks_settings {
             notes.unknown(format!(
