@@ -12,6 +12,7 @@ use signal_hook::low_level::emulate_default_handler;
 
 use crate::exit::Failure;
 use crate::output::print_message;
+use crate::writer;
 
 static INSTALLED: AtomicBool = AtomicBool::new(false);
 static INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -98,6 +99,12 @@ fn exit_by(signal: i32) -> ! {
 }
 
 fn handle(signal: i32) {
+    // A command with its own handler knows whether the signal is its ordinary end.
+    let is_delegated = DELEGATED.load(Ordering::Relaxed);
+    if !is_delegated {
+        writer::mark_unfinished();
+    }
+
     if PROMPT.load(Ordering::Relaxed) && signal != SIGHUP {
         let (_, first_at) = FIRST_SIGNAL.get_or_init(|| (signal, Instant::now()));
         INTERRUPTED.store(true, Ordering::Relaxed);
@@ -107,7 +114,6 @@ fn handle(signal: i32) {
         exit_by(signal);
     }
 
-    let is_delegated = DELEGATED.load(Ordering::Relaxed);
     if !is_delegated && signal != SIGINT {
         exit_by(signal);
     }

@@ -52,6 +52,11 @@ fn main() -> ExitCode {
 
     // Output printed before a failure is still useful.
     let flushed = out.finish(outcome.is_ok());
+    if flushed.is_ok() {
+        for message in writer::describe_kept_files() {
+            print_message(&message);
+        }
+    }
     let exit = match outcome.and_then(|exit| flushed.map(|()| exit)) {
         Ok(exit) => exit,
         Err(failure) => {

@@ -10,7 +10,14 @@ use crate::output::{mask_passwords, typed_words};
 use crate::render::text::baseline;
 
 /// The options that the commands set themselves, and that take a value.
-const REPLACED_OPTIONS: [&str; 4] = ["--since", "--format", "--max-time", "--extra-runs"];
+const REPLACED_OPTIONS: [&str; 6] = [
+    "--since",
+    "--format",
+    "--out",
+    "-o",
+    "--max-time",
+    "--extra-runs",
+];
 /// The same for flags.
 const REPLACED_FLAGS: [&str; 2] = ["--json", "--exit-zero-on-findings"];
 
@@ -48,7 +55,8 @@ fn commands(words: &[String], file: &str, size: &[String]) -> (String, String) {
     };
 
     let file = escape(&shell_path(file));
-    let record = format!("{} > {file}", command("--format json"));
+    // A shell's `>` would empty a finished baseline, even if the command is then interrupted.
+    let record = command(&format!("--format json --out {file}"));
     let compare = command(&format!("--since {file}"));
     (record, compare)
 }
@@ -91,7 +99,7 @@ mod tests {
         let start = "rebound test --env KEY --mode sentinel --extra-runs 4";
         assert_eq!(
             record,
-            format!("{start} --format json -- sh job.sh --json > 'my base.json'")
+            format!("{start} --format json --out 'my base.json' -- sh job.sh --json")
         );
         assert_eq!(
             compare,

@@ -11,7 +11,7 @@ use rebound_sim::results::CheckId;
 
 use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, parse_wall_time, session};
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, print_message};
+use crate::output::Output;
 use crate::progress;
 use crate::render::text::format::{count, grouped, row, wrap};
 use crate::render::text::format::{server_options, story_lines};
@@ -46,10 +46,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         max_time: arguments.max_time,
     };
     let report = progress::shrink(&options, out)?;
-    let saved = match &arguments.out {
-        Some(path) => Some(save(path, &report)?),
-        None => None,
-    };
+    if let Some(path) = &arguments.out {
+        writer::write(path, OutputKind::Reproducer, report.text())?;
+    }
+
+    let saved = arguments.out.as_deref().map(writer::written_path);
     out.report(&report, |out| {
         text(saved.as_deref(), &options.case, &report, out.quiet())
     })?;
@@ -58,27 +59,6 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     } else {
         Exit::Inconclusive
     })
-}
-
-/// Saves the smallest run, and returns its file. That is `path`, unless the search was stopped and
-/// would replace an earlier result.
-fn save(path: &Path, report: &ShrinkReport) -> Result<PathBuf, Failure> {
-    let scenario = report.text();
-    let saved = if report.complete {
-        path.to_owned()
-    } else {
-        writer::path_of_stopped_search(path, &scenario)
-    };
-
-    writer::write(&saved, OutputKind::Reproducer, scenario)?;
-    if saved != path {
-        print_message(&format!(
-            "the search was stopped, so {} stays as it is; the smallest run so far is in {}",
-            path.display(),
-            saved.display()
-        ));
-    }
-    Ok(saved)
 }
 
 /// Returns the summary and the story of the smallest run. They end with the command that replays

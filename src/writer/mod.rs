@@ -1,7 +1,7 @@
 //! The writer of output files, which refuses to replace a file that the user cannot get back.
 
 mod recognition;
-mod stopped_search;
+mod unfinished;
 
 use std::fs;
 use std::path::Path;
@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use crate::exit::Failure;
 pub use recognition::{FileContent, read_head, recognise, recognise_text};
-pub use stopped_search::path_of_stopped_search;
+pub use unfinished::{describe_kept_files, mark_unfinished, written_path};
 
 /// The kind of an output, which decides what it may replace.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -57,6 +57,11 @@ impl OutputKind {
         )
     }
 
+    /// Returns whether a command that is stopped early has less of it than a finished one.
+    fn is_result(self) -> bool {
+        matches!(self, Self::Report | Self::Recording | Self::Reproducer)
+    }
+
     /// Returns whether this output may replace a file with `content`.
     ///
     /// Results can be computed again, so any output may replace them. A file that Rebound has
@@ -89,7 +94,7 @@ impl OutputKind {
 }
 
 /// Writes `contents` to `path` atomically. A scenario becomes YAML if the file is named so, and if
-/// it is within the limit of that format.
+/// it is within the limit of that format. The result of a stopped command replaces no file.
 ///
 /// The paths of options were checked before the work began. The check here covers the files in
 /// output folders, and those that have appeared since.
@@ -97,6 +102,12 @@ impl OutputKind {
 /// # Errors
 /// If the file cannot be written, or `kind` may not replace it. It is then unchanged.
 pub fn write(path: &Path, kind: OutputKind, contents: impl AsRef<[u8]>) -> Result<(), Failure> {
+    let path = &if kind.is_result() {
+        unfinished::choose_path(path, contents.as_ref())
+    } else {
+        path.to_owned()
+    };
+
     let content = recognise(path);
     if !kind.may_replace(content) {
         return Err(Failure::usage(format!(

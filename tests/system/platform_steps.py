@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Gives the edits and commands of a drill's changes.md to the platform for which they are printed.
+"""Gives the edits and commands of a drill's changes to the platform for which they are printed.
 
 A real Kubernetes control plane gets those for manifests. No pod may restart before its step, each
 must return, and none may restart twice. `docker compose config` gets each edited Compose file. A
@@ -260,7 +260,7 @@ class KubernetesProject:
 
 
 def follow(text: str, project: ComposeProject | KubernetesProject) -> None:
-    """Follows each section of changes.md. The step that names a diff runs the section's command."""
+    """Follows each section of the changes. The step that names a diff runs the section's command."""
     for section in text.split("\n### ")[1:]:
         steps, _, block = section.partition("\n```sh\n")
         target = ""
@@ -300,7 +300,8 @@ def passes(case: PlatformCase, folder: Path, plane: ControlPlane, rebound: Path)
         text = case.text.replace("<manifest>", str(file))
     else:
         run_rebound(rebound, "drill", file, *case.options.split(), *LOAD.split())
-        text = Path("rebound-drill/changes.md").read_text()
+        [changes] = Path("rebound-drill").glob("changes-*.md")
+        text = changes.read_text()
     problem = problem_of(text, file, plane, folder.name)
 
     if missing := [part for part in case.covers if part not in text]:

@@ -1,4 +1,4 @@
-//! The recommended changes with their steps, in each format and as `changes.md`.
+//! The recommended changes with their steps, in each format and as a Markdown file.
 
 use std::path::Path;
 
@@ -10,6 +10,7 @@ use rebound_drill::fixes::{
 };
 use rebound_drill::risk::DrillRisk;
 use rebound_drill::settings::OUTPUT_FOLDER;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::InitReport;
 use super::fixed_drills::FixTable;
@@ -20,7 +21,7 @@ use crate::render::html::{Markup, markup};
 use crate::render::report;
 use crate::render::text::recipe;
 use crate::render::text::row::{RowExplanation, RowFact, SharedExplanation, TrialRow};
-use crate::writer::{self, FileContent};
+use crate::writer;
 
 pub const IN_ORDER: &str = "Each builds on the earlier ones.";
 
@@ -147,42 +148,28 @@ fn defects_section(report: &InitReport) -> String {
     format!("\n### First: the defects in the files\n\n{DEFECTS}\n\n{items}")
 }
 
-/// Writes `changes.md`, and returns its path if it has a change. The drills need no writable folder.
+/// Saves the steps of any changes, and returns their file. The drills need no writable folder.
 pub fn save(report: &InitReport) -> Option<String> {
-    let folder = Path::new(OUTPUT_FOLDER);
-    let path = folder.join("changes.md");
-    let existing = writer::recognise(&path);
     let defects = defects_section(report);
-    let has_changes = report.procedure.is_some() || !defects.is_empty();
-
-    let body = if has_changes {
-        format!(
-            "{ORDER}\n{defects}{}",
-            markdown(report, markdown::readable_paragraph)
-        )
-    } else if existing == FileContent::Report {
-        // The steps of an earlier report must not pass for those of this one.
-        "The last report recommends no change.\n".to_owned()
-    } else {
+    if report.procedure.is_none() && defects.is_empty() {
         return None;
-    };
+    }
+    let steps = markdown(report, markdown::readable_paragraph);
+    let text = format!("## rebound drill: changes\n\n{ORDER}\n{defects}{steps}");
 
-    let write = || {
-        // The user has not named this file, so only an earlier report gives way.
-        if !matches!(existing, FileContent::Nothing | FileContent::Report) {
-            return Err(Failure::usage(format!(
-                "{} is {existing}, and stays as it is",
-                path.display()
-            )));
-        }
-        files::prepare_folder(folder)?;
-        writer::write_report(&path, format!("## rebound drill: changes\n\n{body}"))
-    };
-    if let Err(failure) = write() {
+    // With this name, the steps of one deployment never replace or pass for those of another.
+    let hash = xxh3_64(format!("{}{text}", report.scenario).as_bytes()) as u32;
+    let folder = Path::new(OUTPUT_FOLDER);
+    let path = folder.join(format!("changes-{hash:08x}.md"));
+
+    let written = files::prepare_folder(folder)
+        .map_err(Failure::from)
+        .and_then(|()| writer::write_report(&path, text));
+    if let Err(failure) = written {
         print_warning(&failure.message);
         return None;
     }
-    has_changes.then(|| path.display().to_string())
+    Some(path.display().to_string())
 }
 
 /// Returns the table of fixes, and a section for each change and each recipe. `prose` escapes a sentence.

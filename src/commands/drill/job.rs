@@ -170,7 +170,7 @@ impl Arguments {
         let ended = self.find_fixes(rehearsal, report, ended, out)?;
         print_now(&report.table_text(out), out)?;
 
-        // The steps of an unfinished search must not replace those of a finished one.
+        // The steps of an unfinished search must not pass for those of a finished one.
         if !self.no_advice {
             report.is_search_interrupted = matches!(ended, Err(Error::Stopped));
             if ended.is_ok() {

@@ -423,7 +423,7 @@ fn a_defect_names_its_files_and_its_assumptions_and_has_its_change_saved() {
         read.ends_with("See primary.conf and replica.conf."),
         "{read}"
     );
-    let changes = lab.shell("cat rebound-drill/changes.md").stdout;
+    let changes = lab.shell("cat rebound-drill/changes-*.md").stdout;
     assert!(changes.contains("has no `masterauth`"), "{changes}");
 
     let assumed = cause_of_defect("primary.conf");

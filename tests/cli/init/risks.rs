@@ -29,6 +29,13 @@ fn drill(lab: &Lab, arguments: &str) -> (i32, String) {
     (ended.code, ended.stdout)
 }
 
+/// Returns the file of changes that the `text` of a report names.
+fn changes_file(text: &str) -> &str {
+    let mut words = text.split_whitespace();
+    let file = words.find(|word| word.starts_with("rebound-drill/changes-"));
+    file.expect(text).trim_end_matches('.')
+}
+
 fn report(lab: &Lab, arguments: &str) -> Value {
     let (_, text) = drill(lab, &format!("{arguments} --json"));
     serde_json::from_str(&text).expect("a report")
@@ -229,7 +236,7 @@ fn a_replica_of_any_age_is_offered_with_its_price() {
 
 #[test]
 #[ignore = "large: measures the costs of a remedy in every drill"]
-fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
+fn a_required_replica_is_offered_with_its_costs() {
     let lab = lab();
     let (_, text) = drill(&lab, "prod aof --drill split-brain --seeds 1");
     assert_in_order(
@@ -239,11 +246,10 @@ fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
             "It then loses",
             "It worsens",
             "With --replicas 1, crash",
-            "rebound-drill/changes.md",
         ],
     );
     assert_in_order(
-        &lab.read("rebound-drill/changes.md"),
+        &lab.read(changes_file(&text)),
         &[
             "cost:",
             "all-pods-restart",
@@ -252,9 +258,6 @@ fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
             "+min-replicas-to-write 1",
         ],
     );
-
-    drill(&lab, "prod aof --drill crash --seeds 1");
-    assert!(!lab.read("rebound-drill/changes.md").contains("CONFIG"));
 }
 
 #[test]
@@ -274,7 +277,7 @@ fn a_trade_off_comes_after_the_plain_fixes_of_lesser_risks() {
         ],
     );
     assert_in_order(
-        &lab.read("rebound-drill/changes.md"),
+        &lab.read(changes_file(&text)),
         &[
             "after change 1:",
             "| split-brain |",
@@ -288,34 +291,43 @@ fn a_trade_off_comes_after_the_plain_fixes_of_lesser_risks() {
 
 #[test]
 #[ignore = "large: waits for a table before it interrupts the search"]
-fn an_interrupted_search_keeps_the_earlier_changes_and_says_so() {
+fn an_interrupted_search_saves_no_changes_and_says_so() {
     let lab = lab();
-    let earlier = "## rebound drill: changes\n\nThe earlier steps.\n";
-    lab.shell("mkdir rebound-drill");
-    lab.write("rebound-drill/changes.md", earlier);
-
     lab.shell(
         "rebound drill prod --drill quick-restart,split-brain --seeds 1 --jobs 1 \
          --summary r.md --junit r.xml --html r.html > r.txt & \
          until grep -q '^1\\. ' r.txt || ! kill -0 $!; do sleep 0.01; done; kill -INT $!; wait",
     );
 
-    assert_eq!(lab.read("rebound-drill/changes.md"), earlier);
+    assert_ne!(lab.shell("ls rebound-drill/changes*").code, 0);
     for file in ["r.txt", "r.md", "r.xml", "r.html"] {
         assert_in_order(&lab.read(file), &["search for fixes was interrupted"]);
     }
 }
 
 #[test]
-fn the_steps_are_printed_in_place_of_replacing_the_users_file() {
+fn two_deployments_do_not_share_their_file_of_changes() {
     let lab = lab();
-    lab.shell("mkdir rebound-drill; echo My notes > rebound-drill/changes.md");
+    let [shop, cart] = ["shop", "cart"].map(|name| {
+        lab.write(name, "appendonly no\n");
+        let options = "--mode standalone --replicas 0 --drill quick-restart --seeds 1";
+        drill(&lab, &format!("{name} {options}")).1
+    });
+
+    assert_in_order(&lab.read(changes_file(&shop)), &["patch --forward shop"]);
+    assert_in_order(&lab.read(changes_file(&cart)), &["patch --forward cart"]);
+}
+
+#[test]
+fn the_steps_are_printed_if_they_cannot_be_saved() {
+    let lab = lab();
+    lab.write("rebound-drill", "My notes\n");
     let (_, text) = drill(
         &lab,
         "--mode standalone --replicas 0 --drill quick-restart --seeds 1",
     );
 
-    assert_eq!(lab.read("rebound-drill/changes.md"), "My notes\n");
+    assert_eq!(lab.read("rebound-drill"), "My notes\n");
     assert_in_order(&text, &["CONFIG SET appendonly yes"]);
 }
 

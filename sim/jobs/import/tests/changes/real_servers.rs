@@ -251,7 +251,7 @@ struct PlatformStepsCase {
     text: String,
 }
 
-/// Returns the steps in the layout of `changes.md`.
+/// Returns the steps in the layout of a drill's file of changes.
 fn platform_case(
     file: &'static str,
     changes: &[&str],
