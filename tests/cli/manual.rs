@@ -17,6 +17,7 @@
 //! `REBOUND_BLESS=1` rewrites the output shown. Excerpts keep their position and length.
 //! `--nocapture` prints the whole output of each command.
 
+use std::net::TcpListener;
 use std::path::Path;
 use std::str::Lines;
 
@@ -67,6 +68,35 @@ pages! {
     write_a_scenario: "docs/how-to/write-a-scenario.md",
     #[ignore = "large: runs a whole page of the manual"]
     checks: "docs/checks/README.md",
+}
+
+#[test]
+fn the_steps_of_a_hazard_stop_if_another_process_has_one_of_their_ports() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    let page = read("docs/appendix/hazards.md");
+    let (_, rest) = page.split_once("```sh\n").unwrap();
+    let (functions, _) = rest.split_once("```").unwrap();
+
+    let run = |steps: &str| {
+        let stubs =
+            "valkey-server() { echo started; }; valkey-cli() { echo sent; }; sleep() { :; }";
+        let lab = Lab::empty();
+        lab.write(
+            "steps",
+            &format!("{functions}{stubs}\nports=({port})\n{steps}; cli 1 FLUSHALL"),
+        );
+        lab.shell("bash steps")
+    };
+
+    for steps in ["start 1", "replica 1", "cluster", "join 1 2", "sentinels"] {
+        let ended = run(steps);
+        assert_eq!((ended.code, &*ended.stdout), (1, ""), "{steps}");
+        assert_eq!(ended.stderr, format!("port {port} is in use\n"));
+    }
+
+    let with_own_server = run(&format!("echo $$ > {port}.pid; start 1"));
+    assert_eq!(with_own_server.stdout, "started\nsent\n");
 }
 
 /// `tests/system/runners/run.sh` runs the files that this page quotes.
