@@ -39,7 +39,7 @@ pub struct DeploymentArguments {
     /// Save the replies to this file, without secrets, as an input for later
     #[arg(long, value_name = "FILE")]
     pub save: Option<PathBuf>,
-    /// The client library, such as lettuce; `rebound libraries` lists them [default: those of CLIENT LIST, or valkey-go]
+    /// The client library, such as lettuce; `rebound libraries` lists them [default: those of CLIENT LIST, or a guess]
     #[arg(long, value_name = "LIBRARY")]
     pub client: Option<String>,
     /// The number of clients [default: that of CLIENT LIST or INFO, or 50]

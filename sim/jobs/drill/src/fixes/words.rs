@@ -291,9 +291,6 @@ impl RecommendedChange {
                         .iter()
                         .map(|text| ("needs", text.clone())),
                 );
-                if runbook.steps.is_empty() {
-                    facts.push(("step", runbook.purpose.clone()));
-                }
             }
             ChangeInstructions::ClientRecipe(recipe) => {
                 facts.push(("step", describe_recipe(recipe)))
