@@ -21,7 +21,10 @@ fn only_the_long_faults_exhaust_a_programs_retries() {
         .filter(|row| row["verdict"] != "clean")
         .map(|row| &row["failover"])
         .collect();
-    assert_eq!(failed, ["long-outage", "client-partition"]);
+    assert_eq!(
+        failed,
+        ["all-pods-restart", "long-outage", "client-partition"]
+    );
 }
 
 fn assert_only_orderly_close_repeats_write(lab: &Lab, servers: &str) {
