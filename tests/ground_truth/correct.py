@@ -118,7 +118,11 @@ class Client:
             elif code in ("REDIRECT", "MOVED", "ASK"):
                 if commits("ignores-redirects"):
                     break
-                address, is_asking = parse_address(reply.split()[-1]), code == "ASK"
+                target = parse_address(reply.split()[-1])
+                if target == address:
+                    # The host name has moved to another node.
+                    self.disconnect(shard, address)
+                address, is_asking = target, code == "ASK"
                 if not is_asking:
                     self.primaries[shard] = address
             else:
