@@ -227,7 +227,7 @@ fn mistakes_get_one_message_each() {
 }
 
 #[test]
-fn every_command_warns_of_an_empty_sentinel_section() {
+fn every_command_refuses_an_empty_sentinel_section() {
     let lab = Lab::empty();
     let scenario = "name: s\nnodes: [{name: a}]\nexpect: [{verdict: clean}]\n\
                     sentinel:\n  # down_after: 5s\n";
@@ -241,7 +241,7 @@ fn every_command_warns_of_an_empty_sentinel_section() {
         "check s.yaml --seeds-per-scenario 1",
     ] {
         let ended = lab.shell(&format!("rebound {line}"));
-        let warnings = ended.stderr.matches("`sentinel: {}`").count();
-        assert_eq!((ended.code, warnings), (0, 1), "{line}: {}", ended.stderr);
+        assert_eq!(ended.code, 2, "{line}");
+        assert!(ended.stderr.contains("sentinel: is empty"), "{line}");
     }
 }

@@ -149,14 +149,10 @@ fn built_in_scenarios_have_todays_fields_and_their_stored_hashes() {
         }
     }
 
-    // Checkpoints know this scenario by the hash of its text with the former names.
+    // Checkpoints know this scenario by the hash of its text in release `905181a`.
     let text = std::fs::read_to_string(folder.join("handover-slow.json")).unwrap();
-    let former = text
-        .replace("\"version", "\"behaviour")
-        .replace("\"library\"", "\"policy\"");
     let hash = |text| parse(text, "s.json").unwrap().hash;
-    assert_ne!(text, former);
-    assert_eq!(hash(&text), hash(&former));
+    assert_eq!(hash(&text), 0xc879_40ef_eb20_c725_95c9_4c40_e087_eb6c);
     assert_ne!(hash(&text), hash(text.trim_end()));
 }
 

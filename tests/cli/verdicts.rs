@@ -168,6 +168,7 @@ fn a_step_without_effect_never_leaves_a_run_clean() {
         (cluster(json!({"timeline": [command("1s", "a", "CLUSTER FAILOVER")]})), "rejected", "to a replica"),
     ];
     for (mut scenario, outcome, reason) in each_in_ci(3, cases) {
+        scenario["phases"] = json!({"faults_until": "5s", "load_until": "8s"});
         let found = report(&scenario);
         let last = found["steps"].as_array().expect("steps").len() - 1;
         let step = &found["steps"][last];
@@ -353,6 +354,7 @@ fn outages_are_measured_per_shard() {
             cluster(json!({"cluster": {"keys_per_tag": 4}, "timeline": [crash("1s", "b")]}));
         scenario["clients"][0]["library"] = json!({"preset": "warm-cluster", "dial_attempts": 1});
         scenario["clients"][0]["workload"]["mix"] = mix;
+        scenario["phases"] = json!({"load_until": "8s"});
         let outage = write_outage_ms(&report(&scenario));
         assert!((6_000..7_500).contains(&outage), "{outage} ms: {scenario}");
     }

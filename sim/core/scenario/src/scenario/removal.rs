@@ -136,7 +136,8 @@ fn remove_step(document: &mut Value, index: usize) -> Result<(), String> {
 
     // The default phases follow the faults. A shorter run could lack a finding for that reason alone.
     if let Some(before) = limits
-        && limits_of(document).is_some_and(|after| after.heal_at != before.heal_at)
+        && let Some(after) = limits_of(document)
+        && (after.heal_at != before.heal_at || after.load_until != before.load_until)
     {
         let text = |time: Time| Value::from(time.since(Time::ZERO).to_string());
         document["phases"]["faults_until"] = text(before.heal_at);

@@ -99,7 +99,7 @@ fn alternative_spellings_give_the_same_plan() {
     let sentinel = |sentinel| json!({"sentinel": sentinel});
     let policy = |policy| json!({"clients": [{"name": "app", "library": policy}]});
     for (written, canonical) in [
-        (json!({"behavior": 8.1}), json!({"version": "8.1"})),
+        (json!({"version": 8.1}), json!({"version": "8.1"})),
         (json!({"version": 9}), json!({"version": "9.1"})),
         (json!({"version": "redis 6.2"}), json!({"version": "6.2"})),
         (
@@ -167,7 +167,9 @@ fn former_fields_and_overrides_give_the_same_plan() {
     let former = "{name: s, behaviour: '9.1', nodes: [name: a], network: {loss_ppm: 20000}, \
                   clients: [{name: c, policy: {preset: warm, max_redirects: 2}}]}";
     let current = "{name: s, version: '9.1', nodes: [name: a], network: {loss: 2%}, \
-                   clients: [{name: c, library: {preset: warm, max_redirects: 2}}]}";
+                   clients: [{name: c, library: {preset: warm, max_redirects: 2}}], \
+                   config: {save: 65535 65535}, \
+                   phases: {faults_until: 5s, load_until: 8s, settle_within: 30s}}";
     let [former, current] = [former, current].map(|text| parse(text, "s.yaml").unwrap());
     assert_eq!(former.written, current.written);
 
