@@ -1,6 +1,6 @@
 //! Standalone clients as most applications construct them, where that differs from a library's other presets.
 
-use super::{ClientLibraryPreset, preset, redirecting, standalone};
+use super::{ClientLibraryPreset, redirecting, standalone};
 use crate::policy::{ErrorAction, KeepalivePolicy, Policy, RedirectAction};
 use rebound_engine::Duration;
 
@@ -27,22 +27,28 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
 };
 
 pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-go-plain",
-    aliases: &[],
+    name: "valkey-go",
+    aliases: &["rueidis", "valkey-go-plain"],
     represents: "valkey-go with its defaults, which do not declare the capability",
     id: "P6",
-    read: &["as in valkey-go: *"],
-    build: || without_capability(redirecting::valkey_go()),
-    ..redirecting::VALKEY_GO
+    read: &["as in valkey-go-redirect: *"],
+    build: || Policy {
+        capa: false,
+        ..redirecting::valkey_go()
+    },
+    ..redirecting::VALKEY_GO_REDIRECT
 };
 
 pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-py-plain",
+    name: "valkey-py",
+    aliases: &["valkey-py-plain"],
     represents: "valkey-py with its defaults: no capability, timeout or retry",
     id: "P6",
-    read: &["as in valkey-py: *"],
-    build: || without_capability(redirecting::VALKEY_PY.policy()),
-    ..redirecting::VALKEY_PY
+    source: "valkey-io/valkey-py 6.2.0",
+    release: Some("valkey-py 6.2.0"),
+    read: &["as in valkey-py-redirect: *"],
+    build: || without_capability(redirecting::VALKEY_PY_REDIRECT.policy()),
+    ..redirecting::VALKEY_PY_REDIRECT
 };
 
 pub(super) const REDIS_PY_FROM_URL: ClientLibraryPreset = ClientLibraryPreset {
@@ -60,17 +66,6 @@ pub(super) const REDIS_PY_FROM_URL: ClientLibraryPreset = ClientLibraryPreset {
     },
     ..standalone::REDIS_PY
 };
-
-impl ClientLibraryPreset {
-    /// Returns a notice if the preset has a library's own name, but not that library's defaults.
-    pub fn option_notice(&self) -> Option<String> {
-        let plain = preset(&format!("{}-plain", self.name))?;
-        Some(format!(
-            "{} has redirects turned on; {} has its defaults.",
-            self.name, plain.name
-        ))
-    }
-}
 
 fn without_capability(policy: Policy) -> Policy {
     Policy {

@@ -11,9 +11,9 @@ use crate::policy::{
 };
 use rebound_engine::Duration;
 
-pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-go",
-    aliases: &["rueidis"],
+pub(super) const VALKEY_GO_REDIRECT: ClientLibraryPreset = ClientLibraryPreset {
+    name: "valkey-go-redirect",
+    aliases: &["rueidis-redirect"],
     id: "P1",
     represents: "valkey-go since 1.0.67 with Standalone.EnableRedirect; rueidis alike. It \
                  retries only reads, without limit",
@@ -40,8 +40,8 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     build: valkey_go,
 };
 
-pub(super) const VALKEY_JAVA: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-java",
+pub(super) const VALKEY_JAVA_REDIRECT: ClientLibraryPreset = ClientLibraryPreset {
+    name: "valkey-java-redirect",
     aliases: &[],
     id: "P2",
     represents: "valkey-java with RedirectConnectionProvider and 5 attempts within 10 s",
@@ -78,15 +78,16 @@ pub(super) const VALKEY_JAVA_60: ClientLibraryPreset = ClientLibraryPreset {
         };
         valkey_java(60, Duration::secs(60), backoff)
     },
-    ..VALKEY_JAVA
+    ..VALKEY_JAVA_REDIRECT
 };
 
-pub(super) const VALKEY_JAVA_PLAIN: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-java-plain",
+pub(super) const VALKEY_JAVA: ClientLibraryPreset = ClientLibraryPreset {
+    name: "valkey-java",
+    aliases: &["valkey-java-plain"],
     id: "P8",
-    represents: "valkey-java's plain pools, which declare the capability by default and do not follow",
+    represents: "valkey-java with its defaults: its pools declare the capability, and do not follow",
     read: &[
-        "same places as in valkey-java: *",
+        "same places as in valkey-java-redirect: *",
         "Connection.java:443-449: redirect",
         "DefaultCommandExecutor.java (executeCommand): dial_attempts timeout_resends",
         "DefaultCommandExecutor.java (executeCommand): notices_close",
@@ -100,7 +101,7 @@ pub(super) const VALKEY_JAVA_PLAIN: ClientLibraryPreset = ClientLibraryPreset {
         notices_close: false,
         ..surfacing_policy()
     },
-    ..VALKEY_JAVA
+    ..VALKEY_JAVA_REDIRECT
 };
 
 pub(super) const VALKEY_SWIFT: ClientLibraryPreset = ClientLibraryPreset {
@@ -199,8 +200,8 @@ pub(super) const REDISSON_SINGLE: ClientLibraryPreset = ClientLibraryPreset {
     ..REDISSON
 };
 
-pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
-    name: "valkey-py",
+pub(super) const VALKEY_PY_REDIRECT: ClientLibraryPreset = ClientLibraryPreset {
+    name: "valkey-py-redirect",
     aliases: &[],
     id: "P8",
     represents: "valkey-py with client_capa_redirect, which 6.2.0 lacks: raises RedirectError; the \
@@ -234,7 +235,7 @@ pub(super) const VALKEY_PY_RETRY: ClientLibraryPreset = ClientLibraryPreset {
         },
         ..surfacing_policy()
     },
-    ..VALKEY_PY
+    ..VALKEY_PY_REDIRECT
 };
 
 /// The library waits 2^n µs plus as much again at random, at most 1 s.

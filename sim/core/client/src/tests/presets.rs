@@ -25,10 +25,20 @@ fn names_are_unique_and_every_preset_is_sound() {
 }
 
 #[test]
-fn only_a_name_that_turns_redirects_on_has_a_notice() {
-    let with_notice = PRESETS.iter().filter(|it| it.option_notice().is_some());
-    let names: Vec<_> = with_notice.map(|preset| preset.name).collect();
-    assert_eq!(names, ["valkey-go", "valkey-java", "valkey-py"]);
+fn a_plain_name_lacks_the_option_of_its_redirect_name() {
+    for name in ["valkey-go", "rueidis", "valkey-py", "redisson"] {
+        assert!(!get(name).capa, "{name}");
+        assert!(get(&format!("{name}-redirect")).capa, "{name}");
+    }
+    assert_eq!(get("valkey-java").redirect, RedirectAction::Surface);
+    assert_eq!(get("valkey-java-redirect").redirect, RedirectAction::Follow);
+
+    // In valkey-go, one option declares the capability and follows redirects.
+    let with_capability = Policy {
+        capa: true,
+        ..get("valkey-go")
+    };
+    assert_eq!(with_capability, get("valkey-go-redirect"));
 }
 
 #[test]
@@ -45,8 +55,8 @@ fn warm_follows_at_once_without_limit() {
 
 #[test]
 fn p1_dials_for_every_redirect_and_lingers() {
-    let go = get("valkey-go");
-    assert_eq!(go, get("rueidis"));
+    let go = get("valkey-go-redirect");
+    assert_eq!(go, get("rueidis-redirect"));
     assert_eq!(
         (go.reach, go.scope),
         (RedirectConnectionMode::Dial, RedirectScope::Client)
@@ -67,7 +77,7 @@ fn p1_dials_for_every_redirect_and_lingers() {
 
 #[test]
 fn p2_renews_its_pool_in_few_attempts() {
-    let java = get("valkey-java");
+    let java = get("valkey-java-redirect");
     assert_eq!(java.reach, RedirectConnectionMode::NewPool);
     assert_eq!(java.max_redirects, Some(4), "five attempts");
     assert_eq!(java.redirect_deadline, Some(Duration::secs(10)));
@@ -218,17 +228,14 @@ fn p7_asks_for_the_role() {
 
 #[test]
 fn p8_surfaces() {
-    for name in ["valkey-py", "valkey-java-plain"] {
+    for name in ["valkey-py-redirect", "valkey-java"] {
         let policy = get(name);
         assert!(policy.capa);
         assert_eq!(policy.redirect, RedirectAction::Surface);
         assert_eq!(policy.application, SurfacedRedirectHandling::GiveUp);
     }
-    assert_eq!(
-        get("valkey-java-plain").command_timeout,
-        Some(Duration::secs(2))
-    );
-    assert_eq!(get("valkey-py").command_timeout, None);
+    assert_eq!(get("valkey-java").command_timeout, Some(Duration::secs(2)));
+    assert_eq!(get("valkey-py-redirect").command_timeout, None);
     assert!(matches!(
         get("valkey-py-retry").application,
         SurfacedRedirectHandling::Retry { attempts: 10, .. }
