@@ -67,9 +67,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             ))
         }
         Ok(ReportFromCheckpoints::Test(report)) => {
-            KnownFailures::load(&arguments.accept, &arguments.since, &report.deployment()).and_then(
-                |known| super::test::print(*report, &known, &mut ci_report, out),
-            )
+            KnownFailures::load(&arguments.accept, &arguments.since, &report.deployment())
+                .and_then(|known| super::test::print(*report, &known, &mut ci_report, out))
         }
         Ok(_) if arguments.accept.is_given() => {
             Err(Failure::usage("--accept is for the shards of a test"))

@@ -68,9 +68,10 @@ impl BuildArguments {
         if self.diff.is_none() && self.lines.is_empty() {
             return Ok(None);
         }
-        let mut selection = LineSelection::default();
-        selection.changed = self.diff.as_deref().map(read_diff).transpose()?;
-        selection.files.clone_from(&self.lines);
+        let selection = LineSelection {
+            changed: self.diff.as_deref().map(read_diff).transpose()?,
+            files: self.lines.clone(),
+        };
         let watched = WatchedLines::load(&self.server, &selection).map_err(Failure::usage)?;
         Ok(Some(Arc::new(watched)))
     }

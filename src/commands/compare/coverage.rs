@@ -61,7 +61,9 @@ fn watch_deletions(baseline: &str, changed: &ChangedLines) -> Option<Arc<Watched
 }
 
 fn load(server: &str, changed: ChangedLines) -> Result<Arc<WatchedLines>, CoverageError> {
-    let mut selection = LineSelection::default();
-    selection.changed = Some(changed);
+    let selection = LineSelection {
+        changed: Some(changed),
+        ..LineSelection::default()
+    };
     WatchedLines::load(Path::new(server), &selection).map(Arc::new)
 }

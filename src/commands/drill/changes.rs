@@ -219,11 +219,11 @@ pub fn html(report: &InitReport) -> Markup {
         if let Some(command) = section.diff_command() {
             let lines = command.lines().map(|line| {
                 let parts = line.split('\t').map(|part| markup!("{}", part));
-                Markup::joined(&parts.collect_vec(), "\t")
+                Markup::joined(parts.collect_vec(), "\t")
             });
             html.push(markup!(
                 "<pre>{}</pre>\n",
-                Markup::joined(&lines.collect_vec(), "\n")
+                Markup::joined(lines.collect_vec(), "\n")
             ));
         }
     }

@@ -34,7 +34,8 @@ use crate::output::Output;
 use crate::render::text::format::count;
 use crate::render::text::trial;
 
-pub const INTERRUPTED_SEARCH: &str = "The search for fixes was interrupted, so fixes may be missing.";
+pub const INTERRUPTED_SEARCH: &str =
+    "The search for fixes was interrupted, so fixes may be missing.";
 
 /// A deployment's scenario, drills and risks: the JSON output of `rebound drill` and `rebound init`.
 #[derive(Clone, Serialize, JsonSchema)]

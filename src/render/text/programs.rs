@@ -113,12 +113,14 @@ mod tests {
 
     #[test]
     fn the_limit_of_the_processor_is_a_row_and_no_warning() {
-        let mut program = ProgramReport::default();
-        program.group = "app".to_owned();
-        program.warnings = [ProgramReport::RDRAND_WARNING, "it spins"]
-            .map(String::from)
-            .into();
-        let programs = [program];
+        let programs = [ProgramReport {
+            group: "app".to_owned(),
+            warnings: vec![
+                ProgramReport::RDRAND_WARNING.to_owned(),
+                "it spins".to_owned(),
+            ],
+            ..ProgramReport::default()
+        }];
         assert_eq!(warnings(&programs), ["In the run of app: it spins."]);
         assert!(processor_row(&programs).contains("RDRAND"));
     }

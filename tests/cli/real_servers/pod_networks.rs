@@ -54,9 +54,7 @@ fn only_a_service_with_a_cluster_ip_resolves_without_ready_pods() {
     for (field, resolves) in [("type: ClusterIP", true), ("clusterIP: None", false)] {
         let workspace = Workspace::new();
         workspace.write("manifest", &manifest.replace("type: ClusterIP", field));
-        let export = format!(
-            "init manifest --client go-redis --clients 1 --set pace.closed.think=1s --set down-after-milliseconds=2000 --drill quick-restart -o d.json --export-scripts pods"
-        );
+        let export = "init manifest --client go-redis --clients 1 --set pace.closed.think=1s --set down-after-milliseconds=2000 --drill quick-restart -o d.json --export-scripts pods";
         let exported = Command::new(crate::program::binary())
             .current_dir(workspace.path())
             .args(export.split(' '))

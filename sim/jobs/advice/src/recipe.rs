@@ -126,6 +126,6 @@ pub(crate) fn names_real_library(plan: &Plan, index: usize) -> bool {
 /// library is known to have only those that the scenario sets itself.
 pub(crate) fn may_have(plan: &Plan, index: usize, parameters: &[SettingEdit]) -> bool {
     let library = plan.library_of(index);
-    let is_written = |edit: &SettingEdit| library.is_some_and(|library| library.sets(&edit.key));
+    let is_written = |edit: &SettingEdit| library.is_some_and(|library| library.sets(edit.key));
     !names_real_library(plan, index) || parameters.iter().all(is_written)
 }

@@ -48,7 +48,6 @@ pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
     release: Some("valkey-py 6.2.0"),
     read: &["as in valkey-py-redirect: *"],
     build: || without_capability(redirecting::VALKEY_PY_REDIRECT.policy()),
-    ..redirecting::VALKEY_PY_REDIRECT
 };
 
 pub(super) const REDIS_PY_FROM_URL: ClientLibraryPreset = ClientLibraryPreset {

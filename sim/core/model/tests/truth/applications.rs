@@ -15,8 +15,8 @@ pub const SENTENCES: &[Sentence] = &[
         r"The client's (?:reads|writes) went unserved for {d}; {m} is allowed\.",
         |c| {
             let client = c.seen.client(c.finding.client.as_ref()?)?;
-            let stated: Duration = c.text("d").parse().ok()?;
-            let allowed: Duration = c.text("m").parse().ok()?;
+            let stated = Duration::parse(c.text("d")).ok()?;
+            let allowed = Duration::parse(c.text("m")).ok()?;
 
             // A command was waiting at the time of the finding, and the run lasted that long.
             let at = Time(c.finding.at_ns);

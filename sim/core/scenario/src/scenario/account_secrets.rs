@@ -53,7 +53,9 @@ pub(super) fn conceal_client_password(document: &mut Value) -> Option<AccountSec
     let password = match &*field {
         Value::String(text) if !text.is_empty() && !is_concealed(text) => text.clone(),
         Value::Number(number) => number.to_string(),
-        _ => return None,
+        Value::Null | Value::Bool(_) | Value::String(_) | Value::Array(_) | Value::Object(_) => {
+            return None;
+        }
     };
 
     let variable = variable_name(None, None);

@@ -39,10 +39,12 @@ pub fn steps(draft: &EditedInputs, site: &ChangeSite, pending: &PendingRollout) 
     let Some(first) = workloads.first() else {
         return site.platform.clone();
     };
-    let mut steps = PlatformSteps::default();
-    steps.obstacle = workloads
-        .iter()
-        .find_map(|workload| obstacle(draft, site, *workload));
+    let mut steps = PlatformSteps {
+        obstacle: workloads
+            .iter()
+            .find_map(|workload| obstacle(draft, site, *workload)),
+        ..PlatformSteps::default()
+    };
     if steps.obstacle.is_some() {
         return steps;
     }

@@ -142,12 +142,12 @@ impl RealServerDeployment {
     }
 
     pub(super) fn coverage(&self) -> ServerCoverage {
-        let mut coverage = ServerCoverage::default();
-        coverage.exchanges = self.checks.exchanges.exchanges.clone();
-        coverage.streams.clone_from(&self.checks.exchanges.streams);
-        coverage
-            .judged_causes
-            .clone_from(&self.checks.durability.judged_causes);
+        let mut coverage = ServerCoverage {
+            exchanges: self.checks.exchanges.exchanges.clone(),
+            streams: self.checks.exchanges.streams.clone(),
+            judged_causes: self.checks.durability.judged_causes.clone(),
+            ..ServerCoverage::default()
+        };
         for server in self.servers.iter() {
             coverage.lines.extend(&server.reached_lines);
             for (id, at) in &server.last_line_hits {

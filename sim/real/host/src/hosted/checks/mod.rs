@@ -546,8 +546,10 @@ impl Checks {
                 .is_none_or(|found| !found.iter().all(refutes))
         };
 
-        let mut state = FinalNodeState::default();
-        state.is_primary = replication.is_some_and(|status| status.role == Role::Primary);
+        let mut state = FinalNodeState {
+            is_primary: replication.is_some_and(|status| status.role == Role::Primary),
+            ..FinalNodeState::default()
+        };
         // A linked replica is credited only with what the primaries return.
         let was_read =
             state.is_primary || replication.is_some_and(|status| status.link == LinkState::Up);

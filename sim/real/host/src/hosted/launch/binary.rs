@@ -180,13 +180,15 @@ impl VerifiedServerBinary {
         let (product, version) = (output.lines().find_map(parse_version))
             .ok_or_else(|| problem(not_a_server(&output)))?;
 
-        let mut build = ServerBuild::default();
-        build.architecture = Architecture::CURRENT;
-        build.product = product.to_owned();
-        build.version = version.to_owned();
         let unreadable = |error| problem(format!("cannot be read: {error}"));
         let contents = fs::read(&executable).map_err(unreadable)?;
-        build.hash = binary_hash(&contents[..]).map_err(unreadable)?;
+        let mut build = ServerBuild {
+            architecture: Architecture::CURRENT,
+            product: product.to_owned(),
+            version: version.to_owned(),
+            hash: binary_hash(&contents[..]).map_err(unreadable)?,
+            ..ServerBuild::default()
+        };
         let release = release_of(version, product == "redis", || &contents);
         build.dated_as = (release != build.release()).then_some(release);
 
