@@ -73,7 +73,10 @@ fn the_results_of_several_scenarios_are_combined() {
 #[test]
 fn a_scenario_that_cannot_fail_says_so() {
     let lab = Lab::light();
-    lab.write("idle.json", r#"{"name": "idle", "version": "8.0.0-rc1", "nodes": [{"name": "a"}]}"#);
+    lab.write(
+        "idle.json",
+        r#"{"name": "idle", "version": "8.0.0-rc1", "nodes": [{"name": "a"}]}"#,
+    );
     let mut lenient: Value = serde_json::from_str(&lab.read(CLEAN)).expect("JSON");
     let anything = json!({"share": {"least_per_mille": 0, "most_per_mille": 1000}});
     lenient["expect"] = json!([{"verdict": anything}]);

@@ -358,18 +358,20 @@ fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
     edits
 }
 
-/// Ends the run earlier, if the scenario has no `phases`.
+/// Ends the faults and the load earlier.
 fn phases(scenario: &Value) -> Vec<ShrinkEdit> {
-    if scenario.get("phases").is_some() {
-        return Vec::new();
-    }
-    let until = ["10ms", "100ms", "500ms", "1s", "2s", "3s", "4s"];
-    let ended = |until: &str| {
+    let stated = scenario["phases"]["load_until"].as_str();
+    let stated = stated.and_then(|text| Duration::parse(text).ok());
+    let ends = [10, 100, 500, 1_000, 2_000, 3_000, 4_000].map(Duration::millis);
+    let is_earlier = |end: &Duration| stated.is_none_or(|stated| *end < stated);
+
+    let ended = |end: Duration| {
         let mut scenario = scenario.clone();
-        scenario["phases"] = json!({"faults_until": until, "load_until": until});
+        scenario["phases"]["faults_until"] = json!(end);
+        scenario["phases"]["load_until"] = json!(end);
         ShrinkEdit::Scenario(scenario)
     };
-    until.map(ended).into()
+    ends.into_iter().filter(is_earlier).map(ended).collect()
 }
 
 #[cfg(test)]
