@@ -1,10 +1,8 @@
 //! The parser and printer of commands.
 //!
-//! [`parse`] reads an operator's command from a scenario, and [`parse_recorded`] a client's command
-//! from a recording. [`print()`] splits a command into [`CommandToken`]s, from which [`encode`] builds the
-//! request for a real server and the views build a line of a trace.
-
-use std::collections::BTreeMap;
+//! [`parse`] reads an operator's command from a scenario. [`print()`] splits a command into
+//! [`CommandToken`]s, from which [`encode`] builds the request for a real server and the views build a
+//! line of a trace.
 
 use super::command::{
     ClientType, ClientUnblockMode, ClusterFailover, Command, MembershipSubcommand, PauseKind,
@@ -26,8 +24,8 @@ pub const KEYS: u32 = 10_000_000;
 /// The name under which Sentinels monitor their primary.
 pub const MONITORED: &str = "mymaster";
 
-const GET_SCRIPT: &str = "return redis.call('GET',KEYS[1])";
-const SET_SCRIPT: &str = "return redis.call('SET',KEYS[1],'x')";
+pub const GET_SCRIPT: &str = "return redis.call('GET',KEYS[1])";
+pub const SET_SCRIPT: &str = "return redis.call('SET',KEYS[1],'x')";
 
 const NO_ARGUMENTS: &str = "no arguments";
 
@@ -103,36 +101,11 @@ const USAGE: &[(&str, &str, &str)] = &[
 /// # Errors
 /// A sentence for the user, if any other command is malformed or unknown.
 pub fn parse(text: &str, addresses: &mut AddressBook) -> Result<Command, String> {
-    let symbols = None;
-    CommandParser { addresses, symbols }.parse(text)
-}
-
-/// Parses a command from a recording, and numbers its key, channel and write in `symbols`. Beyond
-/// [`parse`], this accepts blocking commands, subscriptions, the model's scripts and `PSYNC ? -1`.
-///
-/// # Errors
-/// If the model lacks the command or this form of it. That includes `MGET`, whose keys must be
-/// consecutive numbers.
-pub fn parse_recorded(
-    text: &str,
-    addresses: &mut AddressBook,
-    symbols: &mut RecordedKeyAndWriteIds,
-) -> Result<Command, String> {
-    let symbols = Some(symbols);
-    CommandParser { addresses, symbols }.parse(text)
-}
-
-/// The numbers given to the keys, channels and writes of a recording.
-#[derive(Clone, Debug, Default)]
-pub struct RecordedKeyAndWriteIds {
-    names: BTreeMap<String, u32>,
-    writes: u32,
+    CommandParser { addresses }.parse(text)
 }
 
 struct CommandParser<'a> {
     addresses: &'a mut AddressBook,
-    /// Present for a recording.
-    symbols: Option<&'a mut RecordedKeyAndWriteIds>,
 }
 
 impl CommandParser<'_> {
@@ -149,36 +122,32 @@ impl CommandParser<'_> {
             [_, rest @ ..] => (&words[..1], rest),
         };
 
-        let recorded = self.symbols.is_some();
         Ok(match (&*name.join(" ").to_ascii_uppercase(), arguments) {
-            ("GET", [key]) => Command::Get(self.parse_key(key)?),
-            // The model's MGET takes consecutive key numbers, but a recording has key names.
-            ("MGET", [first, rest @ ..]) if !recorded => {
+            ("GET", [key]) => Command::Get(key_number(key)?),
+            ("MGET", [first, rest @ ..]) => {
                 let (first, more) = consecutive_keys("MGET", first, rest)?;
                 Command::MGet(first, more)
             }
-            ("MIGRATE", _) if !recorded => self.parse_migrate(arguments)?,
+            ("MIGRATE", _) => self.parse_migrate(arguments)?,
             // A value is ignored, because the model stores the ID of the write in its place.
-            ("SET", [key, _]) => Command::Set(self.parse_key(key)?, self.write()),
-            ("INCR", [key]) => Command::Incr(self.parse_key(key)?, self.write()),
-            ("DEL", [key]) => Command::Del(self.parse_key(key)?, self.write()),
-            ("LPUSH", [key, _]) => Command::LPush(self.parse_key(key)?, self.write()),
-            ("RPUSH", [key, _]) => Command::RPush(self.parse_key(key)?, self.write()),
-            ("XADD", [key, "*", _, _]) => Command::XAdd(self.parse_key(key)?, self.write()),
-            ("PEXPIRE", [key, ms]) => {
-                Command::PExpire(self.parse_key(key)?, parse_milliseconds(ms)?)
-            }
-            ("PFCOUNT", [key]) => Command::PfCount(self.parse_key(key)?),
+            ("SET", [key, _]) => Command::Set(key_number(key)?, WriteId::NONE),
+            ("INCR", [key]) => Command::Incr(key_number(key)?, WriteId::NONE),
+            ("DEL", [key]) => Command::Del(key_number(key)?, WriteId::NONE),
+            ("LPUSH", [key, _]) => Command::LPush(key_number(key)?, WriteId::NONE),
+            ("RPUSH", [key, _]) => Command::RPush(key_number(key)?, WriteId::NONE),
+            ("XADD", [key, "*", _, _]) => Command::XAdd(key_number(key)?, WriteId::NONE),
+            ("PEXPIRE", [key, ms]) => Command::PExpire(key_number(key)?, parse_milliseconds(ms)?),
+            ("PFCOUNT", [key]) => Command::PfCount(key_number(key)?),
             ("OBJECT", [word, key]) if is_keyword(word, "ENCODING") => {
-                Command::ObjectEncoding(self.parse_key(key)?)
+                Command::ObjectEncoding(key_number(key)?)
             }
-            ("WATCH", [key]) => Command::Watch(self.parse_key(key)?),
-            ("PUBLISH", [channel, _]) => Command::Publish(self.parse_key(channel)?),
-            ("SPUBLISH", [channel, _]) => Command::Publish(shard_channel(self.parse_key(channel)?)),
+            ("WATCH", [key]) => Command::Watch(key_number(key)?),
+            ("PUBLISH", [channel, _]) => Command::Publish(key_number(channel)?),
+            ("SPUBLISH", [channel, _]) => Command::Publish(shard_channel(key_number(channel)?)),
             ("SCAN", ["0"]) => Command::Scan,
             ("KEYS", ["*"]) => Command::Keys,
             ("DBSIZE", []) => Command::DbSize,
-            ("FLUSHALL", []) => Command::FlushAll(self.write()),
+            ("FLUSHALL", []) => Command::FlushAll(WriteId::NONE),
             ("MULTI", []) => Command::Multi,
             ("EXEC", []) => Command::Exec,
             ("DISCARD", []) => Command::Discard,
@@ -215,14 +184,7 @@ impl CommandParser<'_> {
             ("CLIENT CAPA", [word]) if is_keyword(word, "redirect") => Command::ClientCapa,
             (upper, _) if upper.starts_with("CLUSTER ") => self
                 .parse_cluster_command(upper, arguments)?
-                .ok_or_else(|| {
-                    if recorded {
-                        format!("{upper} is not modelled with these arguments")
-                    } else {
-                        usage_error(name)
-                    }
-                })?,
-            (upper, _) if recorded => self.parse_non_operator_command(upper, arguments)?,
+                .ok_or_else(|| usage_error(name))?,
             (_, _) => return Err(usage_error(name)),
         })
     }
@@ -308,68 +270,6 @@ impl CommandParser<'_> {
             }
         }
         Ok(Command::Migrate(migrate))
-    }
-
-    /// Parses the commands that an operator cannot send.
-    fn parse_non_operator_command(
-        &mut self,
-        name: &str,
-        arguments: &[&str],
-    ) -> Result<Command, String> {
-        Ok(match (name, arguments) {
-            ("BLPOP", [key, timeout]) => Command::BlPop {
-                key: self.parse_key(key)?,
-                timeout_ms: seconds_as_ms(timeout)?,
-                write: self.write(),
-            },
-            ("XREAD", ["BLOCK", ms, "STREAMS", key, "$"]) => Command::XReadBlock {
-                key: self.parse_key(key)?,
-                timeout_ms: parse_milliseconds(ms)?,
-            },
-            ("SUBSCRIBE", [channel]) => Command::Subscribe(self.parse_key(channel)?),
-            ("EVAL" | "EVAL_RO", [body @ .., "1", key]) => {
-                // The model runs no Lua, so it recognizes a script by its text. The recordings
-                // spell the two with a shebang as `server.call`.
-                let script = match (name, &*body.join(" ")) {
-                    ("EVAL", GET_SCRIPT) => Script::Get,
-                    ("EVAL", SET_SCRIPT) => Script::Set(self.write()),
-                    ("EVAL", "#!lua return server.call('SET',KEYS[1],'x')") => {
-                        Script::ShebangSet(self.write())
-                    }
-                    ("EVAL", "#!lua flags=no-writes return server.call('GET',KEYS[1])") => {
-                        Script::NoWritesGet
-                    }
-                    ("EVAL_RO", GET_SCRIPT) => Script::RoGet,
-                    _ => return Err("unknown script".to_owned()),
-                };
-                Command::Script(script, self.parse_key(key)?)
-            }
-            ("PSYNC", ["?", "-1"] | ["?", "-1", "FAILOVER"]) => Command::Psync {
-                replid: None,
-                // Without a replication ID the offset is not compared.
-                offset: 0.into(),
-                failover: arguments.len() == 3,
-                epoch: None,
-            },
-            _ => return Err(format!("{name} is not modelled with these arguments")),
-        })
-    }
-
-    /// Returns the number of a key or channel.
-    fn parse_key(&mut self, text: &str) -> Result<u32, String> {
-        let Some(symbols) = &mut self.symbols else {
-            return key_number(text);
-        };
-        let next = symbols.names.len() as u32;
-        Ok(*symbols.names.entry(text.to_owned()).or_insert(next))
-    }
-
-    /// Returns the ID of the next write. Its value is dropped, since replies are compared by type.
-    fn write(&mut self) -> WriteId {
-        self.symbols.as_mut().map_or(WriteId::NONE, |symbols| {
-            symbols.writes += 1;
-            WriteId(symbols.writes - 1)
-        })
     }
 
     fn parse_node(&self, name: &str) -> Result<NodeId, String> {
@@ -631,14 +531,6 @@ fn parse_milliseconds(text: &str) -> Result<u32, String> {
         let max = u32::MAX;
         format!("{text} milliseconds: expected a whole number from 0 to {max}")
     })
-}
-
-/// Parses the timeout of `BLPOP`, which is in seconds and may have a fraction.
-fn seconds_as_ms(text: &str) -> Result<u32, String> {
-    let seconds: Option<f64> = text.parse().ok();
-    let seconds = seconds.filter(|seconds| (0.0..=4_000_000.0).contains(seconds));
-    let ms = seconds.map(|seconds| (seconds * 1000.0).round() as u32);
-    ms.ok_or_else(|| format!("timeout {}: expected seconds", quoted(text)))
 }
 
 /// A part of a printed command.

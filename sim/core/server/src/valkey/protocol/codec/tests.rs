@@ -249,12 +249,8 @@ fn every_usage_example_parses_and_survives_a_round_trip() {
 }
 
 #[test]
-fn only_recordings_have_blocking_commands_and_named_keys() {
+fn an_operator_has_no_blocking_commands_or_named_keys() {
     for text in ["BLPOP 5 0.5", "SUBSCRIBE 5", "PSYNC ? -1", "GET name"] {
         assert!(parse(text, &mut book()).is_err(), "{text}");
-        assert!(
-            parse_recorded(text, &mut book(), &mut RecordedKeyAndWriteIds::default()).is_ok(),
-            "{text}"
-        );
     }
 }
