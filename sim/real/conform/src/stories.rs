@@ -6,7 +6,6 @@ use std::sync::Arc;
 use rebound_engine::Time;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 use rebound_view::{NarratingSink, StoryFilter, StoryLine};
@@ -19,22 +18,27 @@ use crate::virtual_time::ModelVsRealPlan;
 #[derive(Serialize, JsonSchema)]
 pub struct LiveAndModelEvents {
     /// The events observed on the real servers.
-    real: Vec<StoryLine>,
+    pub real: Vec<StoryLine>,
     /// The model's run with the first seed.
-    model: Vec<StoryLine>,
+    pub model: Vec<StoryLine>,
     #[serde(skip)]
-    seed: u64,
+    pub seed: u64,
 }
 
 /// The number of clients whose commands are included.
 const CLIENTS: u32 = 3;
 
-fn story_filter(plan: &Plan) -> StoryFilter {
+pub fn story_filter(plan: &Plan) -> StoryFilter {
     StoryFilter::story((0..plan.clients().min(CLIENTS)).map(ClientId).collect())
 }
 
 /// Runs `seed` and returns its events, with times that count from `begins`.
-fn story(plan: &Arc<Plan>, begins: Time, version: &'static Behaviour, seed: u64) -> Vec<StoryLine> {
+pub fn story(
+    plan: &Arc<Plan>,
+    begins: Time,
+    version: &'static Behaviour,
+    seed: u64,
+) -> Vec<StoryLine> {
     let mut filter = story_filter(plan);
     filter.from = begins;
     let mut sink = NarratingSink::new(plan, version, filter, None, Vec::new());
@@ -47,26 +51,6 @@ fn story(plan: &Arc<Plan>, begins: Time, version: &'static Behaviour, seed: u64)
 }
 
 impl LiveAndModelEvents {
-    /// Collects the events of the `records` of a live run of `plan`, and of the model under
-    /// `version`. The model runs `postponed`, whose warm-up ends at `begins`.
-    pub fn in_real_time(
-        plan: &Arc<Plan>,
-        records: &[Record],
-        postponed: &Arc<Plan>,
-        begins: Time,
-        version: &'static Behaviour,
-    ) -> LiveAndModelEvents {
-        let mut real = NarratingSink::new(plan, version, story_filter(plan), None, Vec::new());
-        for record in records {
-            real.record(record);
-        }
-        LiveAndModelEvents {
-            real: real.finish(),
-            model: story(postponed, begins, version, 0),
-            seed: 0,
-        }
-    }
-
     /// Runs `seed` on the `real` servers and on the `model`, and collects their events.
     pub fn in_virtual_time(
         plan: &ModelVsRealPlan,

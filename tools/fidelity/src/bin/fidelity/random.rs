@@ -13,10 +13,12 @@ use rebound_conform::agreement::ModelAgreement;
 use rebound_conform::report::{
     ConformResults, ConformRun, MinimisedMismatchScenario, RandomScenarioResult,
 };
-use rebound_conform::stories::LiveAndModelEvents;
+use rebound_conform::stories::{LiveAndModelEvents, story, story_filter};
 use rebound_fidelity::live::{LiveError, LiveRunResult, verdict};
 use rebound_fidelity::{ReferenceModelRuns, after_warm_up, agreement_table};
 use rebound_sim::scenario::{Plan, validate_document};
+use rebound_sim::trace::Sink;
+use rebound_view::NarratingSink;
 use serde_json::Value;
 
 use crate::Error;
@@ -175,11 +177,19 @@ impl LiveRandomScenarioJob<'_> {
 
     /// Collects the events of `live`, if the run has finished, and those of the model.
     fn stories(&self, plan: &Arc<Plan>, live: Option<&LiveRunResult>) -> LiveAndModelEvents {
-        let records = live.map_or(&[][..], |live| &live.records);
+        let version = self.binary.version;
+        let mut real = NarratingSink::new(plan, version, story_filter(plan), None, Vec::new());
+        for record in live.iter().flat_map(|live| &live.records) {
+            real.record(record);
+        }
+
         // A live run starts once the replicas have connected, so skip the model's warm-up.
         let (postponed, begins) = after_warm_up(plan);
-        let version = self.binary.version;
-        LiveAndModelEvents::in_real_time(plan, records, &Arc::new(postponed), begins, version)
+        LiveAndModelEvents {
+            real: real.finish(),
+            model: story(&Arc::new(postponed), begins, version, 0),
+            seed: 0,
+        }
     }
 
     /// Runs `plan` up to [`CONFIRMATIONS`] times, while some difference persists. If `wanted` is
