@@ -13,15 +13,14 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use rebound_batch::available_threads;
-use rebound_generate::swarm::FaultTimingStrategy;
 use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, load, version_named};
 use rebound_sim::valkey::InjectedDefect;
 use serde::{Deserialize, Serialize};
 
 use search::{
-    BenchmarkTargetBug, FaultSearchBenchmark, KnownFailureSignature, UnguidedTiming, median,
-    rediscover,
+    BenchmarkTargetBug, FaultSearchBenchmark, FaultTimingStrategy, KnownFailureSignature,
+    UnguidedTiming, median, rediscover,
 };
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;

@@ -377,7 +377,7 @@ fn annotate(
 #[cfg(test)]
 mod tests {
     use rebound_generate::Draw;
-    use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy};
+    use rebound_generate::swarm::FaultInjectionGenerator;
     use rebound_sim::results::CheckId;
 
     use super::*;
@@ -393,7 +393,7 @@ mod tests {
             entry: None,
         };
         let draw = &mut Draw::of(0, "test");
-        let faulty = trial(generator.blind(FaultTimingStrategy::Anywhere, draw));
+        let faulty = trial(generator.blind(draw));
         let plain = trial(Vec::new());
         let same = FindingIdentity::from(FindingSignature {
             check: CheckId::StuckClient,

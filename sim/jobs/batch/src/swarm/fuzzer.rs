@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rebound_generate::Draw;
-use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy, Feature};
+use rebound_generate::swarm::{FaultInjectionGenerator, Feature};
 use rebound_pool::sinks::coverage::{CoveragePointSet, CoverageSink, RunCoverage};
 use rebound_sim::results::{FindingIdentity, RunReport, SweepTally};
 use rebound_sim::scenario::{Plan, validate_document};
@@ -108,7 +108,7 @@ impl Fuzzer {
             Vec::new()
         } else if draw.once_in(8) {
             // Unguided runs cover the differences that abstract states ignore.
-            self.generator.blind(FaultTimingStrategy::Anywhere, draw)
+            self.generator.blind(draw)
         } else {
             match self.corpus.follow_up_trial(&self.generator, draw) {
                 // An injection that waits for a trigger also hits under another seed.

@@ -1,8 +1,7 @@
 //! Random faults and operator commands for the fault search.
 //!
 //! A run adds a few [`FaultInjection`]s, each of one [`Feature`]. They are aimed at a
-//! *scene* ([`StableRoleInterval`]) of an earlier run, or placed without feedback
-//! ([`FaultTimingStrategy`]).
+//! *scene* ([`StableRoleInterval`]) of an earlier run, or placed without feedback.
 //!
 //! Injections become ordinary timeline items and client groups, so each run is a self-contained
 //! scenario that can be replayed without this module.
@@ -26,21 +25,10 @@ use serde_json::{Value, json};
 pub use feature::Feature;
 pub use injection::FaultInjection;
 pub use scene::{FaultTargetSelector, StableRoleInterval};
-pub use start::SENTINEL_DECISIONS;
+pub use start::{FaultStartCondition, SENTINEL_DECISIONS, short_delay};
 
 use crate::draw::Draw;
 use site::{FaultTargetContext, NEWCOMERS};
-use start::FaultStartCondition;
-
-/// The placement of injections without feedback from earlier runs.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum FaultTimingStrategy {
-    /// At a uniformly random time and node.
-    Anywhere,
-    /// On failover triggers and near the operator's steps. Each run enables about half of the
-    /// features, and so gets more of each (Groce et al., "Swarm testing", ISSTA 2012).
-    Moments,
-}
 
 /// A generator of injections for one base scenario.
 pub struct FaultInjectionGenerator {
@@ -116,14 +104,21 @@ impl FaultInjectionGenerator {
         validate_document(&scenario, &self.plan.path).is_ok()
     }
 
-    /// Returns a full budget of injections, placed without feedback.
-    pub fn blind(&self, aim: FaultTimingStrategy, draw: &mut Draw) -> Vec<FaultInjection> {
-        let mut features = self.features.clone();
-        // A run that enables only about half of the kinds of fault gets more of each (swarm
-        // testing).
-        if aim != FaultTimingStrategy::Anywhere {
-            features.retain(|_| draw.once_in(2));
-        }
+    /// Returns a full budget of injections, at uniformly random times and nodes.
+    pub fn blind(&self, draw: &mut Draw) -> Vec<FaultInjection> {
+        self.blind_with(&self.features, draw, |any_time, _, _, _| {
+            FaultStartCondition::at(any_time)
+        })
+    }
+
+    /// Like [`blind`](Self::blind), with other `features` and starts. `start` receives a random time,
+    /// that of a random step, and the node.
+    pub fn blind_with(
+        &self,
+        features: &[Feature],
+        draw: &mut Draw,
+        start: impl Fn(u64, u64, NodeId, &mut Draw) -> FaultStartCondition,
+    ) -> Vec<FaultInjection> {
         if features.is_empty() {
             return Vec::new();
         }
@@ -131,7 +126,7 @@ impl FaultInjectionGenerator {
         let mut scene = StableRoleInterval::opening(&self.plan);
         let nodes: Vec<NodeId> = scene.nodes().collect();
         let injection = |_| {
-            let feature = *draw.entry(&features);
+            let feature = *draw.entry(features);
             let any_time =
                 draw.between(0, feature.end(&self.plan, self.real_servers) / 1_000) * 1_000;
             let step = if self.steps.is_empty() {
@@ -142,15 +137,7 @@ impl FaultInjectionGenerator {
             let node = *draw.entry(&nodes);
             scene.about[0] = Some(node);
 
-            let start = match aim {
-                FaultTimingStrategy::Anywhere => FaultStartCondition::at(any_time),
-                FaultTimingStrategy::Moments if draw.once_in(4) => {
-                    FaultStartCondition::near(step, draw)
-                }
-                FaultTimingStrategy::Moments => {
-                    FaultStartCondition::on_trigger(&self.plan, node, step, draw)
-                }
-            };
+            let start = start(any_time, step, node, draw);
             let side = *draw.entry(&FaultTargetSelector::BOTH);
             self.inject((feature, side), &scene, start, draw)
         };

@@ -1,9 +1,8 @@
 //! The start of an injected fault: a time, or a trigger such as a promotion.
 
 use rebound_engine::Duration;
-use rebound_sim::scenario::{Plan, StepTiming, Trigger, TriggerMessage};
+use rebound_sim::scenario::{Plan, StepTiming, Trigger};
 use rebound_sim::sentinel::SentinelEvent;
-use rebound_sim::valkey::{FailoverState, NodeId};
 use serde_json::{Value, json};
 
 use super::StableRoleInterval;
@@ -23,7 +22,7 @@ pub const SENTINEL_DECISIONS: [SentinelEvent; 8] = [
 
 /// The start of an injection. Times are in nanoseconds.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct FaultStartCondition {
+pub struct FaultStartCondition {
     /// The time. With a trigger, this is only the expected time.
     pub(super) at: u64,
     /// A timeline item that waits for the trigger, and the delay after it. Unlike a fixed time, it
@@ -32,7 +31,7 @@ pub(super) struct FaultStartCondition {
 }
 
 impl FaultStartCondition {
-    pub(super) fn at(at: u64) -> FaultStartCondition {
+    pub fn at(at: u64) -> FaultStartCondition {
         FaultStartCondition {
             at,
             trigger_item: None,
@@ -46,41 +45,9 @@ impl FaultStartCondition {
         }
     }
 
-    /// Returns a time shortly before or after `step`.
-    pub(super) fn near(step: u64, draw: &mut Draw) -> FaultStartCondition {
-        let distance = short_delay(draw);
-        FaultStartCondition::at(if draw.once_in(4) {
-            step.saturating_sub(distance)
-        } else {
-            step + distance
-        })
-    }
-
-    /// Returns a start on or shortly after a random failover trigger of `node`, which is `expected`
-    /// at that time.
-    pub(super) fn on_trigger(
-        plan: &Plan,
-        node: NodeId,
-        expected: u64,
-        draw: &mut Draw,
-    ) -> FaultStartCondition {
-        let mut triggers = vec![Trigger::Promoted(node), Trigger::Demoted(node)];
-        if plan.cluster.is_none() {
-            triggers.extend([
-                Trigger::FailoverState(node, FailoverState::WaitForSync),
-                Trigger::FailoverState(node, FailoverState::InProgress),
-                Trigger::FailoverState(node, FailoverState::NoFailover),
-                Trigger::Sends(node, TriggerMessage::HandshakePing),
-                Trigger::Sends(node, TriggerMessage::PsyncFailover),
-                Trigger::Receives(node, TriggerMessage::PsyncFailover),
-                Trigger::Sends(node, TriggerMessage::PsyncFailoverReply),
-            ]);
-        }
-        if plan.sentinel.is_some() {
-            triggers.extend(SENTINEL_DECISIONS.map(|what| Trigger::Says(None, what)));
-        }
-        let item = json!({"when": format_trigger(plan, *draw.entry(&triggers))});
-        let after = at_once_or_soon(draw);
+    /// Returns a start `after` a trigger, which is `expected` at that time.
+    pub fn on_trigger(plan: &Plan, trigger: Trigger, expected: u64, after: u64) -> Self {
+        let item = json!({"when": format_trigger(plan, trigger)});
         FaultStartCondition {
             at: expected + after,
             trigger_item: Some((item, after)),
@@ -113,14 +80,13 @@ impl FaultStartCondition {
                 trigger,
                 not_before,
             } => {
-                let mut item = json!({"when": format_trigger(plan, trigger)});
-                if not_before.nanos() > 0 {
+                let mut start = FaultStartCondition::on_trigger(plan, trigger, from, after);
+                if let Some((item, _)) = &mut start.trigger_item
+                    && not_before.nanos() > 0
+                {
                     item["not_before"] = json!(Duration(not_before.nanos().min(end - 1)));
                 }
-                FaultStartCondition {
-                    at: from + after,
-                    trigger_item: Some((item, after)),
-                }
+                start
             }
         }
     }
@@ -161,17 +127,8 @@ fn format_trigger(plan: &Plan, trigger: Trigger) -> Value {
     json!({"node": plan.node_name(node), field: value})
 }
 
-/// Returns a delay that is usually zero.
-fn at_once_or_soon(draw: &mut Draw) -> u64 {
-    if draw.once_in(4) {
-        short_delay(draw)
-    } else {
-        0
-    }
-}
-
 /// Returns a delay from 16 µs, which is less than a network latency, to half a second.
-pub(super) fn short_delay(draw: &mut Draw) -> u64 {
+pub fn short_delay(draw: &mut Draw) -> u64 {
     log_uniform(16_000, 14, draw)
 }
 

@@ -8,14 +8,9 @@ use rebound_sim::scenario::{Plan, StepTiming, Trigger, load};
 use rebound_sim::valkey::{HashSlot, NodeId};
 use serde_json::{Value, json};
 
-use super::{
-    FaultInjectionGenerator, FaultTargetSelector, FaultTimingStrategy, Feature, StableRoleInterval,
-};
+use super::{FaultInjectionGenerator, FaultTargetSelector, Feature, StableRoleInterval};
 use crate::Draw;
 use crate::tests::plan_of;
-
-const AIMS: [FaultTimingStrategy; 2] =
-    [FaultTimingStrategy::Anywhere, FaultTimingStrategy::Moments];
 
 /// Returns the library's scenarios and some random ones.
 fn plans() -> Vec<Arc<Plan>> {
@@ -41,9 +36,7 @@ fn injections_keep_the_scenario_valid() {
     for (seed, own) in (0..).zip(plans()) {
         let swarm = FaultInjectionGenerator::for_real_servers(&own, 4);
         let draw = &mut Draw::of(seed, "test");
-        for aim in AIMS {
-            plan(&swarm.scenario(&swarm.blind(aim, draw)));
-        }
+        plan(&swarm.scenario(&swarm.blind(draw)));
         let late = StableRoleInterval {
             from: own.limits.heal_at,
             occasion: StepTiming::When {

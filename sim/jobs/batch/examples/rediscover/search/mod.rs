@@ -3,6 +3,7 @@
 
 mod distinguish;
 mod hazard;
+mod timing;
 
 use std::sync::Arc;
 
@@ -11,11 +12,12 @@ use rebound_batch::pool::{Pool, ResultOrder};
 use rebound_batch::swarm::FaultSearchOptions;
 use rebound_batch::swarm::fuzzer::Fuzzer;
 use rebound_generate::Draw;
-use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy};
+use rebound_generate::swarm::FaultInjectionGenerator;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
 pub use hazard::KnownFailureSignature;
+pub use timing::FaultTimingStrategy;
 
 use distinguish::distinguishes_models;
 use hazard::FaultSubsetRerunCache;
@@ -100,7 +102,8 @@ impl FaultSearchBenchmark {
             for (seed, mut trial) in round {
                 // Without feedback, the fuzzer's own trials have no injections.
                 if let Some(timing) = guide {
-                    trial.injections = generator.blind(timing, &mut Draw::of(seed, "swarm"));
+                    let draw = &mut Draw::of(seed, "swarm");
+                    trial.injections = timing.injections(&self.plan, &generator, draw);
                 }
                 let executed = fuzzer.run(&trial)?;
                 if guide.is_none() {
