@@ -121,7 +121,7 @@ struct Served {
 impl Served {
     /// Creates a client that has connected and issued its first command.
     fn new() -> Served {
-        let policy = client::policy("warm").expect("a preset");
+        let policy = client::preset("warm").expect("a preset").policy();
         let mut chooser = RandomChooser::default();
         let streams = ["workload", "policy"].map(|name| chooser.stream(name));
         chooser.reset(1);

@@ -30,6 +30,6 @@ pub use policy::{
     TimeoutAction,
 };
 pub use presets::presets_of_random_scenarios;
-pub use presets::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, policy, preset};
+pub use presets::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, preset};
 pub use spec::{ClientSpec, check_in_cluster};
 pub use workload::{CommandMix, Workload, WorkloadPace};

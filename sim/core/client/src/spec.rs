@@ -375,11 +375,11 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
 mod tests {
     use super::*;
     use crate::policy::{ConnectAttemptPolicy, ConnectCircuitBreaker};
-    use crate::presets::policy;
+    use crate::presets::preset;
     use crate::workload::CommandMix;
 
     fn rejects(change: impl FnOnce(&mut Policy, &mut Workload), named: &str) {
-        let mut policy = policy("warm").expect("known");
+        let mut policy = preset("warm").expect("known").policy();
         let mut workload = Workload::default();
         change(&mut policy, &mut workload);
         let error = ClientSpec::new(policy, workload, 2).expect_err(named);
@@ -433,7 +433,11 @@ mod tests {
             probe_every: Duration::ZERO,
         };
         rejects(|p, _| p.dial_breaker = Some(breaker), "probe_every");
-        let error = ClientSpec::new(policy("warm").expect("known"), Workload::default(), 0);
+        let error = ClientSpec::new(
+            preset("warm").expect("known").policy(),
+            Workload::default(),
+            0,
+        );
         assert!(error.is_err());
     }
 }

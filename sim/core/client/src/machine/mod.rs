@@ -87,7 +87,7 @@ impl LibraryRequestKind {
 pub struct Client {
     id: ClientId,
     open: u32,
-    primary: Addr,
+    pub(crate) primary: Addr,
     fast_path: Option<ClientFastPathState>,
     /// The slot map and its refresh, in a cluster.
     topology: Option<Box<TopologyState>>,
@@ -496,11 +496,6 @@ impl Client {
     /// Returns the number of unfinished commands.
     pub fn open_commands(&self) -> u32 {
         self.open
-    }
-
-    /// Returns the address that the client considers to be the primary.
-    pub fn primary(&self) -> Addr {
-        self.primary
     }
 
     /// Returns the oldest unfinished command.

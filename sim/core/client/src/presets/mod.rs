@@ -57,11 +57,6 @@ pub fn preset(name: &str) -> Option<&'static ClientLibraryPreset> {
         .find(|preset| preset.name == name || preset.aliases.contains(&name))
 }
 
-/// Returns the policy of the preset with this name or alias.
-pub fn policy(name: &str) -> Option<Policy> {
-    preset(name).map(ClientLibraryPreset::policy)
-}
-
 /// Returns the presets from which random scenarios draw. The list is fixed, so that a new preset does not
 /// change the scenario that a seed generates.
 pub fn presets_of_random_scenarios() -> &'static [ClientLibraryPreset] {

@@ -44,14 +44,11 @@ fn p1_dials_for_each_hop_and_keeps_old_connections_for_5_s() {
 
 #[test]
 fn p1_shares_one_dial_among_concurrent_redirects() {
-    let mut rig = ClientRig::new(
-        policy("valkey-go-redirect").expect("known"),
-        busy(10, sets(), 10),
-    );
+    let mut rig = ClientRig::new(policy_of("valkey-go-redirect"), busy(10, sets(), 10));
     rig.run(ms(100), window(ms(0)));
     assert_eq!(rig.dials(), [(ms(0), OLD), (ms(3), NEW)]);
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0); 10]);
-    assert_eq!(rig.client.primary(), NEW);
+    assert_eq!(rig.client.primary, NEW);
 }
 
 #[test]
@@ -67,7 +64,7 @@ fn p1_goes_back_to_the_old_primary_when_the_dial_fails() {
     rig.down.clear();
     rig.run(ms(200), window(ms(0)));
     assert_eq!(rig.ended()[0].0, CommandOutcome::Served);
-    assert_eq!(rig.client.primary(), NEW);
+    assert_eq!(rig.client.primary, NEW);
 }
 
 #[test]
@@ -82,10 +79,7 @@ fn p2_sends_five_times_and_surfaces() {
 
 #[test]
 fn p2_ignores_redirects_on_an_abandoned_pool() {
-    let mut rig = ClientRig::new(
-        policy("valkey-java-redirect").expect("known"),
-        busy(2, sets(), 2),
-    );
+    let mut rig = ClientRig::new(policy_of("valkey-java-redirect"), busy(2, sets(), 2));
     rig.spec.workload.connections = 2;
     let mut first = true;
     rig.run(ms(100), |addr, command, _| match command {
@@ -115,7 +109,7 @@ fn p2_ignores_redirects_on_an_abandoned_pool() {
     );
     rig.run(ms(200), |_, command, _| served(command));
     assert_eq!(rig.ended()[1], (CommandOutcome::Served, 0, 0));
-    assert_eq!(rig.client.primary(), NEW);
+    assert_eq!(rig.client.primary, NEW);
     assert_eq!(rig.dials().len(), before);
     assert_eq!(rig.open(), 1);
 }
@@ -124,7 +118,7 @@ fn p2_ignores_redirects_on_an_abandoned_pool() {
 fn p3_sleeps_before_it_moves() {
     let mut rig = ClientRig::preset("valkey-swift", sets(), 1);
     rig.run(ms(1_000), window(ms(2_000)));
-    assert_eq!(rig.client.primary(), OLD);
+    assert_eq!(rig.client.primary, OLD);
     let reason = |rig: &ClientRig| {
         let pending = rig.client.oldest_open().expect("open");
         pending.reason(rig.now, &rig.addresses)
@@ -158,7 +152,7 @@ fn p4_follows_per_command_by_warm_connections() {
             (CommandOutcome::Served, 1, 0)
         ]
     );
-    assert_eq!(rig.client.primary(), OLD, "the client has not moved");
+    assert_eq!(rig.client.primary, OLD, "the client has not moved");
     assert_eq!(rig.dials().len(), 2);
 }
 
@@ -212,7 +206,7 @@ fn rediscovery_finds_the_primary() {
         _ => served(command),
     });
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 0, 0); 2]);
-    assert_eq!(rig.client.primary(), NEW);
+    assert_eq!(rig.client.primary, NEW);
     assert_eq!(rig.count(CommandKind::Set), 3);
     assert_eq!(rig.count(CommandKind::Role), 8, "two per round of 100 ms");
 }
@@ -233,7 +227,7 @@ fn p7_loops_on_role_without_delay() {
     rig.run(ms(40_000), replicas);
     let roles = rig.count(CommandKind::Role);
     assert!((95..=102).contains(&roles), "{roles} in 100 round trips");
-    assert_eq!(rig.client.primary(), NEW);
+    assert_eq!(rig.client.primary, NEW);
     let mut rig = ClientRig::preset("rediscover", ping, 1);
     rig.run(ms(2_400), replicas);
     assert_eq!(rig.count(CommandKind::Role), 2, "at 1 s and 1.28 s later");

@@ -44,7 +44,7 @@ fn sharded(lower: Addr, upper_half: Addr) -> impl FnMut(Addr, Command, Time) -> 
 
 /// A cluster policy with changes.
 pub(super) fn policy_with(change: impl FnOnce(&mut Policy, &mut ClusterClientPolicy)) -> Policy {
-    let mut policy = policy("warm-cluster").expect("known");
+    let mut policy = policy_of("warm-cluster");
     let mut cluster = policy.cluster.clone().expect("a cluster's");
     change(&mut policy, &mut cluster);
     policy.cluster = Some(cluster);
@@ -144,7 +144,7 @@ fn moved_is_followed_at_once_and_corrects_its_slot_alone() {
 
 #[test]
 fn a_map_that_is_never_corrected_costs_a_hop_each_time() {
-    let mut lettuce = writer(policy("lettuce-6-cluster").expect("known"), 40);
+    let mut lettuce = writer(policy_of("lettuce-6-cluster"), 40);
     lettuce.run(ms(2_000), sharded(NEW, OLD));
     served_all(&lettuce, 40);
     assert_eq!(hops(&lettuce).len(), 40);
@@ -195,7 +195,7 @@ fn a_refreshed_map_is_right_for_every_slot() {
 
 #[test]
 fn the_node_that_redirected_is_asked_where_the_policy_says_so() {
-    let mut rig = writer(policy("jedis-cluster").expect("known"), 1);
+    let mut rig = writer(policy_of("jedis-cluster"), 1);
     rig.run(ms(100), sharded(NEW, OLD));
     let sent = sent_to(&rig);
     let [asked, redirected, renewed, followed] = sent[..] else {
@@ -274,7 +274,7 @@ fn every_library_has_its_cap() {
         ("ioredis-cluster", 16),
         ("glide-cluster", 3),
     ] {
-        let mut rig = writer(policy(name).expect("known"), 1);
+        let mut rig = writer(policy_of(name), 1);
         rig.run(ms(200), |addr, command, _| match slot_of(command) {
             Some(slot) => moved(slot.0, other(addr)),
             None => served(command),
@@ -287,7 +287,7 @@ fn every_library_has_its_cap() {
             "{name}"
         );
     }
-    let mut go = writer(policy("valkey-go-cluster").expect("known"), 1);
+    let mut go = writer(policy_of("valkey-go-cluster"), 1);
     go.run(ms(200), |addr, command, _| match slot_of(command) {
         Some(slot) => moved(slot.0, other(addr)),
         None => served(command),
@@ -299,7 +299,7 @@ fn every_library_has_its_cap() {
 #[test]
 fn tryagain_and_clusterdown_are_waited_out() {
     let times = |kind: ErrorKind, name: &str| {
-        let mut rig = writer(policy(name).expect("known"), 1);
+        let mut rig = writer(policy_of(name), 1);
         let mut left = 3;
         rig.run(ms(10_000), move |_, command, _| {
             if slot_of(command).is_some() && left > 0 {
@@ -366,7 +366,7 @@ fn tryagain_and_clusterdown_are_waited_out() {
 
 #[test]
 fn clusterdown_triggers_a_refresh() {
-    let mut rig = writer(policy("redis-py-cluster").expect("known"), 1);
+    let mut rig = writer(policy_of("redis-py-cluster"), 1);
     let mut left = 2;
     rig.run(ms(2_000), move |_, command, _| {
         if slot_of(command).is_some() && left > 0 {
@@ -409,7 +409,7 @@ fn a_dead_node_s_commands_go_where_the_new_map_says() {
 #[test]
 fn moved_to_one_s_own_address_is_resent_or_redialled() {
     let dials = |name: &str| {
-        let mut rig = writer(policy(name).expect("known"), 1);
+        let mut rig = writer(policy_of(name), 1);
         let mut once = true;
         rig.run(ms(500), move |addr, command, _| match slot_of(command) {
             Some(slot) if std::mem::take(&mut once) => moved(slot.0, addr),
@@ -549,7 +549,7 @@ fn a_command_that_was_sent_back_has_bounced() {
 
 #[test]
 fn a_client_without_a_map_goes_where_moved_points() {
-    let mut rig = writer(policy("valkey-cli-cluster").expect("known"), 100);
+    let mut rig = writer(policy_of("valkey-cli-cluster"), 100);
     rig.run(ms(2_000), sharded(OLD, NEW));
     served_all(&rig, 100);
     assert_eq!(rig.count(CommandKind::ClusterSlots), 0);

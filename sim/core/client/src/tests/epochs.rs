@@ -87,10 +87,7 @@ fn equal_epochs_agree_or_are_ignored() {
         _ => served(command),
     });
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0)]);
-    let mut rig = ClientRig::new(
-        policy("valkey-go-redirect").expect("known"),
-        busy(10, sets(), 10),
-    );
+    let mut rig = ClientRig::new(policy_of("valkey-go-redirect"), busy(10, sets(), 10));
     rig.run(ms(100), hand_over(ms(0)));
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0); 10]);
 }

@@ -4,7 +4,7 @@ use super::*;
 
 /// `no-capa` with changes; one worker that writes `count` times.
 fn writer(change: impl FnOnce(&mut Policy), count: u64) -> ClientRig {
-    let mut policy = policy("no-capa").expect("known");
+    let mut policy = policy_of("no-capa");
     change(&mut policy);
     ClientRig::new(policy, busy(1, sets(), count))
 }
@@ -79,7 +79,7 @@ fn a_timeout_closes_the_connection_or_leaves_it_open() {
 #[test]
 fn a_timeout_that_keeps_the_connection_spares_its_other_commands() {
     let run = |on_timeout| {
-        let mut policy = policy("no-capa").expect("known");
+        let mut policy = policy_of("no-capa");
         policy.on_timeout = on_timeout;
         policy.timeout_resends = Some(0);
         let mut rig = ClientRig::new(policy, busy(2, sets(), 3));
@@ -188,7 +188,7 @@ fn each_transient_error_has_its_own_retry_policy() {
 #[test]
 fn a_transaction_may_follow_fewer_redirects() {
     let hops = |mix| {
-        let mut policy = policy("warm").expect("known");
+        let mut policy = policy_of("warm");
         policy.max_redirects = Some(9);
         policy.max_transaction_redirects = Some(2);
         let mut rig = ClientRig::new(policy, busy(1, mix, 1));

@@ -29,6 +29,12 @@ use rebound_server::valkey::{
     Role, StableInfoFieldsId, WriteId,
 };
 
+fn policy_of(name: &str) -> Policy {
+    preset(name)
+        .unwrap_or_else(|| panic!("no preset {name}"))
+        .policy()
+}
+
 pub(super) const OLD: Addr = Addr(0);
 pub(super) const NEW: Addr = Addr(1);
 pub(super) const RTT: Duration = Duration::millis(1);
@@ -191,7 +197,7 @@ impl ClientRig {
 
     /// A preset whose one worker issues `count` commands back to back.
     pub(super) fn preset(name: &str, mix: CommandMix, count: u64) -> ClientRig {
-        ClientRig::new(policy(name).expect("known"), busy(1, mix, count))
+        ClientRig::new(policy_of(name), busy(1, mix, count))
     }
 
     /// Gives the client an input, and logs and returns its effects.

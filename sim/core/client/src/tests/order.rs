@@ -14,7 +14,7 @@ fn ended_writes(rig: &ClientRig) -> Vec<WriteRange> {
 
 /// A pipeline of four SETs; the second and third are redirected the first time.
 fn pipeline(batch: PipelineResendScope) -> ClientRig {
-    let mut policy = policy("warm").expect("known");
+    let mut policy = policy_of("warm");
     policy.batch = batch;
     let mut workload = busy(1, sets(), 4);
     workload.pipeline = 4;
@@ -61,7 +61,7 @@ fn transactions() -> CommandMix {
 fn a_transaction_is_one_command_with_writes_in_a_row() {
     let mut workload = busy(1, transactions(), 2);
     workload.transaction_size = 3;
-    let mut rig = ClientRig::new(policy("warm").expect("known"), workload);
+    let mut rig = ClientRig::new(policy_of("warm"), workload);
     rig.run(ms(100), |_, command, _| served(command));
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 0, 0); 2]);
     let range = |first| WriteRange {
@@ -87,7 +87,7 @@ fn an_empty_exec_succeeds_only_if_queued_replies_are_ignored() {
     let mut rig = ClientRig::preset("warm", transactions(), 1);
     rig.run(ms(100), rc1);
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 0, 0)]);
-    assert_eq!(rig.client.primary(), OLD);
+    assert_eq!(rig.client.primary, OLD);
     let mut rig = ClientRig::preset("valkey-go-redirect", transactions(), 1);
     rig.run(ms(100), rc1);
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0)]);
@@ -140,7 +140,7 @@ fn nothing_gets_into_a_transaction() {
         set: 1,
         ..CommandMix::default()
     };
-    let mut rig = ClientRig::new(policy("no-capa").expect("known"), busy(8, mix, 200));
+    let mut rig = ClientRig::new(policy_of("no-capa"), busy(8, mix, 200));
     rig.run(ms(2_000), |_, command, _| served(command));
     assert_eq!(rig.ended().len(), 200);
     // After MULTI come its two commands and EXEC, and nothing more until EXEC is answered.
@@ -222,12 +222,12 @@ fn a_redirect_to_nowhere_is_no_bounce() {
         reason.starts_with("cannot connect to `nowhere`"),
         "{reason}"
     );
-    assert_eq!(rig.client.primary(), Addr(2));
+    assert_eq!(rig.client.primary, Addr(2));
 }
 
 #[test]
 fn a_failed_move_names_the_unreachable_target() {
-    let mut policy = policy("warm").expect("known");
+    let mut policy = policy_of("warm");
     policy.reach = crate::policy::RedirectConnectionMode::Dial;
     let mut rig = ClientRig::new(policy, busy(1, sets(), 1));
     rig.down = vec![Addr(2)];
@@ -245,7 +245,7 @@ fn a_failed_move_names_the_unreachable_target() {
         reasons.iter().any(|reason| reason.starts_with(&start))
     };
     assert!(blames("nowhere") && !blames("old"), "{reasons:?}");
-    assert_eq!(rig.client.primary(), OLD);
+    assert_eq!(rig.client.primary, OLD);
 }
 
 #[test]
@@ -323,7 +323,7 @@ fn nothing_is_issued_after_the_drain() {
     ] {
         let mut workload = busy(1, sets(), 1_000_000);
         workload.pace = pace;
-        let mut rig = ClientRig::new(policy("warm").expect("known"), workload);
+        let mut rig = ClientRig::new(policy_of("warm"), workload);
         rig.schedule(ms(100), None, Input::Drain);
         rig.run(ms(50), |_, command, _| served(command));
         assert!(

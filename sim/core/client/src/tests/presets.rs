@@ -2,10 +2,6 @@
 
 use super::*;
 
-fn get(name: &str) -> Policy {
-    policy(name).unwrap_or_else(|| panic!("no preset {name}"))
-}
-
 #[test]
 fn names_are_unique_and_every_preset_is_sound() {
     let mut names: Vec<_> = PRESETS
@@ -27,23 +23,26 @@ fn names_are_unique_and_every_preset_is_sound() {
 #[test]
 fn a_plain_name_lacks_the_option_of_its_redirect_name() {
     for name in ["valkey-go", "rueidis", "valkey-py", "redisson"] {
-        assert!(!get(name).capa, "{name}");
-        assert!(get(&format!("{name}-redirect")).capa, "{name}");
+        assert!(!policy_of(name).capa, "{name}");
+        assert!(policy_of(&format!("{name}-redirect")).capa, "{name}");
     }
-    assert_eq!(get("valkey-java").redirect, RedirectAction::Surface);
-    assert_eq!(get("valkey-java-redirect").redirect, RedirectAction::Follow);
+    assert_eq!(policy_of("valkey-java").redirect, RedirectAction::Surface);
+    assert_eq!(
+        policy_of("valkey-java-redirect").redirect,
+        RedirectAction::Follow
+    );
 
     // In valkey-go, one option declares the capability and follows redirects.
     let with_capability = Policy {
         capa: true,
-        ..get("valkey-go")
+        ..policy_of("valkey-go")
     };
-    assert_eq!(with_capability, get("valkey-go-redirect"));
+    assert_eq!(with_capability, policy_of("valkey-go-redirect"));
 }
 
 #[test]
 fn warm_follows_at_once_without_limit() {
-    let warm = get("warm");
+    let warm = policy_of("warm");
     assert_eq!(
         (warm.reach, warm.scope),
         (RedirectConnectionMode::Warm, RedirectScope::Client)
@@ -55,8 +54,8 @@ fn warm_follows_at_once_without_limit() {
 
 #[test]
 fn p1_dials_for_every_redirect_and_lingers() {
-    let go = get("valkey-go-redirect");
-    assert_eq!(go, get("rueidis-redirect"));
+    let go = policy_of("valkey-go-redirect");
+    assert_eq!(go, policy_of("rueidis-redirect"));
     assert_eq!(
         (go.reach, go.scope),
         (RedirectConnectionMode::Dial, RedirectScope::Client)
@@ -77,20 +76,20 @@ fn p1_dials_for_every_redirect_and_lingers() {
 
 #[test]
 fn p2_renews_its_pool_in_few_attempts() {
-    let java = get("valkey-java-redirect");
+    let java = policy_of("valkey-java-redirect");
     assert_eq!(java.reach, RedirectConnectionMode::NewPool);
     assert_eq!(java.max_redirects, Some(4), "five attempts");
     assert_eq!(java.redirect_deadline, Some(Duration::secs(10)));
     assert_eq!(java.command_timeout, Some(Duration::secs(2)));
     assert!(java.stale_filter && !java.follow_transactions && !java.follow_pipelines);
-    let patient = get("valkey-java-60");
+    let patient = policy_of("valkey-java-60");
     assert_eq!(patient.max_redirects, Some(59));
     assert_eq!(patient.redirect_deadline, Some(Duration::secs(60)));
 }
 
 #[test]
 fn p3_sleeps_at_least_1_28_s_before_each_of_16_follows() {
-    let swift = get("valkey-swift");
+    let swift = policy_of("valkey-swift");
     assert_eq!(swift.max_redirects, Some(16));
     for k in 0..=7 {
         assert_eq!(swift.redirect_delay.bounds(k).1, Duration::millis(1_280));
@@ -106,7 +105,7 @@ fn p3_sleeps_at_least_1_28_s_before_each_of_16_follows() {
 
 #[test]
 fn p4_moves_commands_and_not_the_client() {
-    let redisson = get("redisson-redirect");
+    let redisson = policy_of("redisson-redirect");
     assert_eq!(redisson.scope, RedirectScope::Command);
     assert_eq!(redisson.max_redirects, None);
     assert_eq!(redisson.command_timeout, Some(Duration::secs(3)));
@@ -116,7 +115,7 @@ fn p4_moves_commands_and_not_the_client() {
     assert_eq!((attempts, backoff.low), (4, Duration::secs(1)));
     assert_eq!(backoff.bounds(3).1, Duration::secs(2));
     assert!(!redisson.same_node_only);
-    assert!(get("redisson-single-redirect").same_node_only);
+    assert!(policy_of("redisson-single-redirect").same_node_only);
 }
 
 #[test]
@@ -130,10 +129,10 @@ fn p5_caps_its_hops() {
         ("cap-16", 16),
     ] {
         assert_eq!(
-            get(name),
+            policy_of(name),
             Policy {
                 max_redirects: Some(cap),
-                ..get("warm")
+                ..policy_of("warm")
             }
         );
     }
@@ -141,7 +140,7 @@ fn p5_caps_its_hops() {
 
 #[test]
 fn p6_knows_no_redirects() {
-    let go = get("go-redis");
+    let go = policy_of("go-redis");
     assert!(!go.capa);
     let ErrorAction::Reconnect { attempts, backoff } = go.on_readonly else {
         panic!("retries READONLY on a new connection");
@@ -151,10 +150,10 @@ fn p6_knows_no_redirects() {
     assert_eq!(go.on_loading, Some(go.on_noreplicas));
     assert_eq!(go.on_noreplicas, ErrorAction::Retry { attempts, backoff });
     assert_eq!(go.dial_attempts, Some(5));
-    assert_eq!(get("go-redis-9.22").dial_attempts, Some(20));
-    assert_eq!(get("no-capa").on_readonly, ErrorAction::Surface);
-    assert!(!get("no-capa").capa);
-    let rediscover = get("no-capa-rediscover");
+    assert_eq!(policy_of("go-redis-9.22").dial_attempts, Some(20));
+    assert_eq!(policy_of("no-capa").on_readonly, ErrorAction::Surface);
+    assert!(!policy_of("no-capa").capa);
+    let rediscover = policy_of("no-capa-rediscover");
     assert!(matches!(
         rediscover.on_readonly,
         ErrorAction::Rediscover { .. }
@@ -166,7 +165,7 @@ fn p6_knows_no_redirects() {
 #[test]
 fn libraries_without_the_capability_differ_in_their_limits() {
     let limits = |name: &str| {
-        let policy = get(name);
+        let policy = policy_of(name);
         assert!(!policy.capa);
         assert_eq!(policy.on_readonly, ErrorAction::Surface, "{name}");
         (
@@ -189,10 +188,10 @@ fn libraries_without_the_capability_differ_in_their_limits() {
     assert_eq!(limits("redis-py"), (five, close, None, Some(10)));
     assert_eq!(limits("fred"), (None, close, None, Some(2)));
     assert_eq!(limits("redis-rs"), (None, close, None, Some(0)));
-    assert_eq!(get("hiredis"), get("redis-rs"));
-    assert_eq!(get("ioredis").dial_attempts, Some(20));
+    assert_eq!(policy_of("hiredis"), policy_of("redis-rs"));
+    assert_eq!(policy_of("ioredis").dial_attempts, Some(20));
     let waits = |name: &str, k| {
-        let (shortest, longest) = get(name).dial_backoff.bounds(k);
+        let (shortest, longest) = policy_of(name).dial_backoff.bounds(k);
         (shortest.0 / 1_000_000, longest.0 / 1_000_000)
     };
     assert_eq!(
@@ -216,12 +215,12 @@ fn libraries_without_the_capability_differ_in_their_limits() {
 
 #[test]
 fn p7_asks_for_the_role() {
-    let swift = get("valkey-swift-refresh");
+    let swift = policy_of("valkey-swift-refresh");
     assert_eq!(swift.refresh, Some(Duration::secs(30)));
     assert_eq!(swift.refresh_delay, Backoff::NONE);
-    let go = get("valkey-go-failover");
+    let go = policy_of("valkey-go-failover");
     assert!(!go.capa && matches!(go.on_readonly, ErrorAction::Rediscover { .. }));
-    let patient = get("rediscover");
+    let patient = policy_of("rediscover");
     assert_eq!(patient.refresh, Some(Duration::secs(1)));
     assert_eq!(patient.refresh_delay.bounds(0).1, Duration::millis(1_280));
 }
@@ -229,22 +228,25 @@ fn p7_asks_for_the_role() {
 #[test]
 fn p8_surfaces() {
     for name in ["valkey-py-redirect", "valkey-java"] {
-        let policy = get(name);
+        let policy = policy_of(name);
         assert!(policy.capa);
         assert_eq!(policy.redirect, RedirectAction::Surface);
         assert_eq!(policy.application, SurfacedRedirectHandling::GiveUp);
     }
-    assert_eq!(get("valkey-java").command_timeout, Some(Duration::secs(2)));
-    assert_eq!(get("valkey-py-redirect").command_timeout, None);
+    assert_eq!(
+        policy_of("valkey-java").command_timeout,
+        Some(Duration::secs(2))
+    );
+    assert_eq!(policy_of("valkey-py-redirect").command_timeout, None);
     assert!(matches!(
-        get("valkey-py-retry").application,
+        policy_of("valkey-py-retry").application,
         SurfacedRedirectHandling::Retry { attempts: 10, .. }
     ));
 }
 
 #[test]
 fn p9_waits_after_a_bounce() {
-    let guard = get("bounce-guard").bounce_guard.expect("has a guard");
+    let guard = policy_of("bounce-guard").bounce_guard.expect("has a guard");
     let longest: Vec<u64> = (0..10).map(|k| guard.bounds(k).1.0 / 1_000_000).collect();
     assert_eq!(longest, [2, 4, 8, 16, 32, 64, 128, 256, 500, 500]);
     assert_eq!(guard.low, Duration::millis(1));
@@ -252,7 +254,7 @@ fn p9_waits_after_a_bounce() {
 
 #[test]
 fn clusters_have_presets_of_their_own() {
-    let cluster = |name: &str| get(name).cluster.expect("a cluster's");
+    let cluster = |name: &str| policy_of(name).cluster.expect("a cluster's");
     for preset in PRESETS {
         assert_eq!(
             preset.policy().cluster.is_some(),
@@ -271,7 +273,7 @@ fn clusters_have_presets_of_their_own() {
         (go.on_moved, go.on_trouble, go.moved_corrects),
         (second, second, false)
     );
-    assert_eq!(get("valkey-go-cluster").max_redirects, None);
+    assert_eq!(policy_of("valkey-go-cluster").max_redirects, None);
     assert_eq!(
         cluster("jedis-cluster").ask,
         SlotMapRefreshTarget::RedirectorOrSeed
@@ -291,16 +293,16 @@ fn clusters_have_presets_of_their_own() {
     );
     assert_eq!(redis.every, Some(Duration::secs(60)));
     assert_eq!(
-        get("go-redis-cluster").resend_delay,
-        get("go-redis").resend_delay
+        policy_of("go-redis-cluster").resend_delay,
+        policy_of("go-redis").resend_delay
     );
-    assert_eq!(get("lettuce-6-cluster").timeout_resends, None);
+    assert_eq!(policy_of("lettuce-6-cluster").timeout_resends, None);
     let io = cluster("ioredis-cluster");
     assert_eq!(
         (io.every, io.own_address),
         (None, SelfRedirectAction::Reconnect)
     );
-    assert_eq!(get("ioredis-cluster").command_timeout, None);
+    assert_eq!(policy_of("ioredis-cluster").command_timeout, None);
     let glide = cluster("glide-cluster");
     assert_eq!(
         glide.on_moved,
@@ -312,14 +314,14 @@ fn clusters_have_presets_of_their_own() {
         InitialTargetNode::PresentNode
     );
     assert_eq!(
-        get("glide-cluster").command_timeout,
+        policy_of("glide-cluster").command_timeout,
         Some(Duration::millis(250))
     );
 }
 
 #[test]
 fn more_libraries_know_clusters() {
-    let redirects = |name: &str| get(name).max_redirects;
+    let redirects = |name: &str| policy_of(name).max_redirects;
     for (name, most) in [
         ("redis-rs-cluster", Some(16)),
         ("redis-rs-async-cluster", Some(16)),
@@ -333,22 +335,22 @@ fn more_libraries_know_clusters() {
     ] {
         assert_eq!(redirects(name), most, "{name}");
     }
-    let cluster = |name: &str| get(name).cluster.expect("a cluster's");
-    let rust = get("redis-rs-cluster");
+    let cluster = |name: &str| policy_of(name).cluster.expect("a cluster's");
+    let rust = policy_of("redis-rs-cluster");
     assert_eq!(rust.on_readonly, cluster("redis-rs-cluster").on_tryagain);
     assert_eq!(
         cluster("redis-rs-cluster").trouble,
         [RefreshTrigger::Readonly]
     );
-    let soon = get("redis-rs-async-cluster").on_readonly;
+    let soon = policy_of("redis-rs-async-cluster").on_readonly;
     assert_ne!(soon, rust.on_readonly);
     assert_eq!(
-        get("node-redis-cluster").unsent_timeout,
+        policy_of("node-redis-cluster").unsent_timeout,
         Some(Duration::secs(5))
     );
     assert_eq!(cluster("redisson-cluster").read_from, ReadFrom::Replicas);
     assert_eq!(
-        get("stackexchange-redis-cluster").on_timeout,
+        policy_of("stackexchange-redis-cluster").on_timeout,
         TimeoutAction::Keep
     );
     let fred = cluster("fred-cluster").on_clusterdown;
@@ -371,7 +373,11 @@ fn each_citation_names_a_parameter_once() {
         assert_eq!(read.is_empty(), preset.release.is_none(), "{}", preset.name);
         for (place, name) in &read {
             let known = if *name == "*" {
-                place.rsplit("as in ").next().and_then(policy).is_some()
+                place
+                    .rsplit("as in ")
+                    .next()
+                    .and_then(crate::preset)
+                    .is_some()
             } else {
                 parameters.iter().any(|parameter| parameter.name == *name)
             };
@@ -389,8 +395,8 @@ fn each_citation_names_a_parameter_once() {
 fn moved_aliases_have_the_limit_of_their_cluster_preset() {
     for alias in PRESETS.iter().flat_map(|preset| preset.aliases) {
         if let Some(library) = alias.strip_suffix("-moved") {
-            let own = get(&format!("{library}-cluster")).max_redirects;
-            assert_eq!(get(alias).max_redirects, own, "{alias}");
+            let own = policy_of(&format!("{library}-cluster")).max_redirects;
+            assert_eq!(policy_of(alias).max_redirects, own, "{alias}");
         }
     }
 }
@@ -405,7 +411,7 @@ fn sentinel_presets_keep_the_timeouts_of_their_library() {
         // Sentinel's pool bypasses the defaults of the client class.
         ("valkey-py", Some(5)),
     ] {
-        let policy = get(&format!("{library}-sentinel"));
+        let policy = policy_of(&format!("{library}-sentinel"));
         assert_eq!(
             policy.command_timeout,
             timeout.map(Duration::secs),
@@ -429,10 +435,10 @@ fn libraries_have_the_same_keepalive_in_every_mode() {
     ] {
         for mode in ["", "-cluster", "-sentinel"] {
             let name = format!("{library}{mode}");
-            assert_eq!(get(&name).keepalive, keepalive, "{name}");
+            assert_eq!(policy_of(&name).keepalive, keepalive, "{name}");
         }
     }
-    assert_eq!(get("jedis-cluster").keepalive, None);
-    assert_eq!(get("lettuce-6-cluster").keepalive, None);
-    assert_eq!(get("valkey-cli-cluster").keepalive, secs(15, 5, 3));
+    assert_eq!(policy_of("jedis-cluster").keepalive, None);
+    assert_eq!(policy_of("lettuce-6-cluster").keepalive, None);
+    assert_eq!(policy_of("valkey-cli-cluster").keepalive, secs(15, 5, 3));
 }

@@ -91,7 +91,7 @@ fn a_refresh_can_use_its_own_connection() {
 
 #[test]
 fn node_redis_asks_when_a_node_has_been_unreachable_for_five_seconds() {
-    let mut rig = writer(policy("node-redis-cluster").expect("known"), 50);
+    let mut rig = writer(policy_of("node-redis-cluster"), 50);
     rig.down = vec![NEW];
     for (until, questions) in [(4_900, 1), (5_100, 2)] {
         rig.run(ms(until), |_, command, _| served(command));
@@ -103,7 +103,7 @@ fn node_redis_asks_when_a_node_has_been_unreachable_for_five_seconds() {
 #[test]
 fn go_redis_refreshes_after_each_failed_round_until_its_breaker_opens() {
     for (preset, refreshes) in [("go-redis-cluster", 10), ("go-redis-9.22-cluster", 0)] {
-        let mut rig = writer(policy(preset).expect("known"), 1_000);
+        let mut rig = writer(policy_of(preset), 1_000);
         rig.down = vec![NEW];
         rig.run(ms(50_000), |_, command, _| served(command));
         let after_first = rig.count(CommandKind::ClusterSlots) - 1;

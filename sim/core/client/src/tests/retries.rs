@@ -102,7 +102,7 @@ fn an_unnoticed_close_interrupts_the_next_command() {
             workers: 1,
             think: Duration::secs(100),
         };
-        let mut rig = ClientRig::new(policy(preset).expect("known"), workload);
+        let mut rig = ClientRig::new(policy_of(preset), workload);
         rig.run(ms(10), |_, command, _| served(command));
         rig.schedule(ms(10), None, Input::Closed(ConnSlot(0), CloseReason::Fin));
         rig.run(ms(10_000_000), |_, command, _| served(command));
@@ -115,7 +115,7 @@ fn an_unnoticed_close_interrupts_the_next_command() {
 
 #[test]
 fn a_cap_cuts_the_draw_and_not_its_range() {
-    let backoff = policy("redis-py").expect("known").dial_backoff;
+    let backoff = policy_of("redis-py").dial_backoff;
     assert_eq!(backoff.bounds(9), (Duration::ZERO, Duration::secs(1)));
     let dials = through_outage("redis-py", sets(), 10_000).dials();
     let waits: Vec<_> = dials

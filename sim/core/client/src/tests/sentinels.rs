@@ -107,7 +107,7 @@ fn last_target(preset: &str, prepare: impl FnOnce(&mut ClientRig)) -> (Addr, Cli
         workers: 1,
         think: Duration::millis(100),
     };
-    let mut rig = ClientRig::new(policy(preset).expect("known"), workload);
+    let mut rig = ClientRig::new(policy_of(preset), workload);
     prepare(&mut rig);
     let mut last = OLD;
     let mut serve = |addr, command, now| {

@@ -84,7 +84,9 @@ fn an_override_keeps_the_other_fields_of_the_preset() {
         "on_readonly": {"rediscover": {"attempts": 1, "backoff": {"low": "0", "high": "0", "base": "0", "factor": 1}}},
         "cluster": {"on_trouble": "at-once", "every": null}
     });
-    let mut expected = rebound_client::policy("go-redis-cluster").expect("known");
+    let mut expected = rebound_client::preset("go-redis-cluster")
+        .expect("known")
+        .policy();
     expected.command_timeout = None;
     expected.dial_backoff.high = Duration::secs(2);
     let cluster = expected.cluster.as_mut().expect("a cluster's");
