@@ -11,7 +11,7 @@ pub struct Addr(pub u16);
 hashed!(struct Addr(number));
 
 /// The index of a node in the scenario.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u16);
 
 hashed!(struct NodeId(number));

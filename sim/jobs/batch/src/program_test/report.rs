@@ -295,7 +295,7 @@ pub struct TestDiagnosis {
 }
 
 /// A finding or an exceeded limit, with the run that shows it.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
     /// The name of the check, `stopped-early`, `unfinished`, `paused`, `no-failover`, `outage`,
