@@ -56,6 +56,23 @@ impl Plan {
         Some(Release::of_server(oldest.name()))
     }
 
+    /// Returns an estimate of each step's time. A trigger is assumed to fire as the previous step runs,
+    /// and a wait to end at once.
+    pub fn estimated_step_times(&self) -> Vec<Time> {
+        let mut times = Vec::new();
+        let mut previous = Time::ZERO;
+        for step in &self.timeline {
+            let start = match step.occasion {
+                StepTiming::At(at) => at,
+                StepTiming::When { not_before, .. } => previous.max(not_before),
+                StepTiming::Then(_) => previous,
+            };
+            previous = start + step.after;
+            times.push(previous);
+        }
+        times
+    }
+
     /// Returns the lowest quorum of any Sentinel, or zero without Sentinels.
     pub fn lowest_quorum(&self) -> u32 {
         let plans = self.sentinels().filter_map(|id| self.sentinel_plan(id));

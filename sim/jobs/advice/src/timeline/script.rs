@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::scenario::steps::{self, ActionSpec, StepSpec};
-use rebound_sim::scenario::{Action, Plan, StepTiming};
+use rebound_sim::scenario::{Action, Plan};
 use rebound_sim::valkey::{Command, NodeId};
 
 use crate::patch::TimelineStepEdit;
@@ -19,7 +19,7 @@ pub(super) struct OperatorCommand<'a> {
     pub step: usize,
     /// Its index in the step.
     pub position: usize,
-    /// See [`step_times`].
+    /// See [`Plan::estimated_step_times`].
     pub at: Time,
     pub node: NodeId,
     pub command: &'a Command,
@@ -37,27 +37,10 @@ impl OperatorCommand<'_> {
     }
 }
 
-/// Returns an estimate of each step's time. A trigger is assumed to fire as the previous step runs,
-/// and a wait to end at once.
-fn step_times(plan: &Plan) -> Vec<Time> {
-    let mut times = Vec::new();
-    let mut previous = Time::ZERO;
-    for step in &plan.timeline {
-        let start = match step.occasion {
-            StepTiming::At(at) => at,
-            StepTiming::When { not_before, .. } => previous.max(not_before),
-            StepTiming::Then(_) => previous,
-        };
-        previous = start + step.after;
-        times.push(previous);
-    }
-    times
-}
-
-/// Returns the actions of the timeline in the order of their [estimated times](step_times).
+/// Returns the actions of the timeline in the order of their estimated times.
 pub(super) fn timed_actions(plan: &Plan) -> Vec<(Time, &Action)> {
     let mut actions = Vec::new();
-    for (at, step) in step_times(plan).into_iter().zip(&plan.timeline) {
+    for (at, step) in plan.estimated_step_times().into_iter().zip(&plan.timeline) {
         actions.extend(step.action.parts().iter().map(|action| (at, action)));
     }
     actions.compact_sort_by_key(|(at, _)| *at);
@@ -71,7 +54,7 @@ pub(super) fn operator_commands(plan: &Plan) -> Vec<OperatorCommand<'_>> {
         return Vec::new();
     }
 
-    let times = step_times(plan);
+    let times = plan.estimated_step_times();
     let mut all = Vec::new();
     for (step, planned) in plan.timeline.iter().enumerate() {
         if let Action::Operator(node, commands) = &planned.action {

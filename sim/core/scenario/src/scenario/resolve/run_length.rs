@@ -48,23 +48,12 @@ pub(super) fn phases_around_recovery(plan: &Plan) -> Option<RunPhasesSection> {
 /// one `failover`.
 fn end_of_steps(plan: &Plan, failover: Duration) -> Time {
     let mut end = Time::ZERO;
-    let mut previous = Time::ZERO;
     let mut wait = Duration::ZERO;
-    for step in &plan.timeline {
-        let start = match step.occasion {
-            StepTiming::At(time) => time,
-            StepTiming::Then(None) => previous,
-            StepTiming::Then(Some(_)) => {
-                wait = failover;
-                previous
-            }
-            StepTiming::When { not_before, .. } => {
-                wait = failover;
-                previous.max(not_before)
-            }
-        };
-        previous = start + step.after;
-        end = end.max(previous + step.action.duration().unwrap_or_default());
+    for (step, at) in plan.timeline.iter().zip(plan.estimated_step_times()) {
+        end = end.max(at + step.action.duration().unwrap_or_default());
+        if let StepTiming::Then(Some(_)) | StepTiming::When { .. } = step.occasion {
+            wait = failover;
+        }
     }
     end + wait
 }
