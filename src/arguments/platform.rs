@@ -1,7 +1,7 @@
 //! The option `--platform` of `test` and `init`.
 
 use clap::Args;
-use rebound_trial::platform::Platform;
+use rebound_sim::scenario::ManagedService;
 
 use super::one_of;
 
@@ -9,6 +9,6 @@ use super::one_of;
 #[derive(Args)]
 pub struct PlatformArgument {
     /// Fail over as the documentation of this managed service says
-    #[arg(long, value_name = "SERVICE", value_parser = one_of(Platform::all(), |platform| platform.name().into()))]
-    pub platform: Option<Platform>,
+    #[arg(long, value_name = "SERVICE", value_parser = one_of(ManagedService::all(), |platform| platform.name().into()))]
+    pub platform: Option<ManagedService>,
 }

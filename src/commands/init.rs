@@ -4,11 +4,12 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use clap::Args;
-use rebound_drill::preparation::{DrillPreparation, DrillSelection};
+use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::settings::RehearsalSettings;
 use rebound_import::options::ImportOptions;
 use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::catalogue::FailoverSelection;
 
 use super::drill::{DeploymentArguments, InitReport, drill_parser, read_deployment};
 use crate::exit::{Exit, Failure};
@@ -75,7 +76,7 @@ impl Arguments {
 
     /// Reads the deployment, builds its scenario, and exports any scripts.
     fn build_report(&self, out: &mut Output) -> Result<InitReport, Failure> {
-        let selection = self.drill()?.map(DrillSelection::One);
+        let selection = self.drill()?.map(FailoverSelection::One);
         let scenario_file = self.out.as_deref();
         self.deployment.check_outputs(scenario_file)?;
 

@@ -6,12 +6,12 @@ use rebound_batch::panics::catch_with_context;
 use rebound_batch::pool::{Pool, ResultOrder, break_if};
 use rebound_conform::ServerBinary;
 use rebound_conform::agreement::ModelAgreement;
-use rebound_conform::report::{ConformRun, DRIVEN, LiveUnsupportedFeature};
+use rebound_conform::report::{ConformRun, DRIVEN};
 use rebound_conform::virtual_time::{
     ComparedRunMetrics, DistributionComparison, ModelVsRealPlan, RunMetricsSource,
 };
 use rebound_sim::results::{CheckId, can_judge};
-use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::{LiveUnsupportedFeature, Plan};
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 

@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
 use rebound_conform::ServerBinary;
-use rebound_conform::report::LiveUnsupportedFeature;
 use rebound_host::ServerBinarySelection;
-use rebound_sim::scenario::{Action, Plan, SENTINEL};
+use rebound_sim::scenario::{Action, LiveUnsupportedFeature, Plan, SENTINEL};
 use rebound_sim::valkey::Behaviour;
 
 use crate::exit::Failure;

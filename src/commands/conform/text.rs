@@ -3,10 +3,9 @@
 use itertools::Itertools;
 use rebound_conform::confirmation::FindingConfirmation;
 use rebound_conform::report::{
-    ConformReport, ConformRun, InjectedDefectResult, LiveUnsupportedFeature,
-    MinimisedMismatchScenario,
+    ConformReport, ConformRun, InjectedDefectResult, MinimisedMismatchScenario,
 };
-use rebound_sim::scenario::escape;
+use rebound_sim::scenario::{LiveUnsupportedFeature, escape};
 
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped};

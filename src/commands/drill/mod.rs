@@ -22,8 +22,8 @@ use std::path::PathBuf;
 
 use clap::{Args, value_parser};
 use rebound_drill::acceptance::Acceptance;
-use rebound_drill::preparation::DrillSelection;
 use rebound_engine::Duration;
+use rebound_trial::catalogue::FailoverSelection;
 use rebound_trial::limits::HarmLimits;
 
 use crate::arguments::RealServerArguments;
@@ -41,7 +41,7 @@ pub use report::InitReport;
 pub struct Arguments {
     /// Run only these drills, separated by commas [default: all that apply, except lagging-replica]
     #[arg(long, value_name = "DRILL", value_parser = selection_parser(), value_delimiter = ',')]
-    drill: Vec<DrillSelection>,
+    drill: Vec<FailoverSelection>,
     /// Pass despite this failure or defect, which the report still shows, as in split-brain:lost-write or no-volume; repeatable
     #[arg(long, value_name = "DRILL[:FAILURE]", value_delimiter = ',', value_parser = Acceptance::parse)]
     accept: Vec<Acceptance>,
@@ -71,9 +71,9 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    fn selection(&self) -> &[DrillSelection] {
+    fn selection(&self) -> &[FailoverSelection] {
         match &self.drill[..] {
-            [] => &[DrillSelection::All],
+            [] => &[FailoverSelection::All],
             named => named,
         }
     }
@@ -98,7 +98,7 @@ impl Arguments {
 
 /// Runs the drills, and prints the risks with their fixes.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let is_one_drill = matches!(arguments.drill[..], [DrillSelection::One(_)]);
+    let is_one_drill = matches!(arguments.drill[..], [FailoverSelection::One(_)]);
     if arguments.deployment.position.is_some() && !is_one_drill {
         return Err(Failure::usage(
             "--position applies to one drill: name it with --drill",

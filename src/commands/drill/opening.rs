@@ -8,6 +8,7 @@ use rebound_import::options::HostPlacement;
 use rebound_import::variation::Variation;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
+use rebound_trial::platform::PlatformProfile;
 use rebound_trial::site::replicas_of;
 
 use super::InitReport;
@@ -21,7 +22,7 @@ impl InitReport {
         let plan = &self.plan;
         let servers = count(plan.nodes.len() as u64, "server");
         let deployment = if let Some(platform) = &self.platform {
-            format!("{}: {servers}", platform.name.title())
+            format!("{}: {servers}", PlatformProfile::of(platform.name).title)
         } else if plan.sentinel.is_some() {
             let sentinels = count(plan.sentinels().count() as u64, "Sentinel");
             format!("{}: {servers} and {sentinels}", plan.sentinel_service())

@@ -6,14 +6,13 @@ use std::path::{Path, PathBuf};
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, Args, Command, value_parser};
-use rebound_drill::preparation::DrillSelection;
 use rebound_drill::settings::{OUTPUT_FOLDER, RehearsalSettings};
 use rebound_import::collect::is_url;
 use rebound_import::options::{
     DeploymentMode, FailoverKind, HostPlacement, ImportOptions, MAX_CLIENTS,
 };
 use rebound_sim::valkey::Behaviour;
-use rebound_trial::catalogue::TrialCommand;
+use rebound_trial::catalogue::{FailoverSelection, TrialCommand};
 use rebound_trial::limits::HarmLimits;
 
 use crate::arguments::platform::PlatformArgument;
@@ -94,15 +93,9 @@ pub fn drill_parser() -> impl TypedValueParser<Value = FailoverKind> {
 }
 
 /// Parses the name of one drill, or `all`.
-pub(super) fn selection_parser() -> impl TypedValueParser<Value = DrillSelection> {
-    let drills = FailoverKind::all_of(TrialCommand::Drill).map(DrillSelection::One);
-    DrillParser(one_of(
-        drills.chain([DrillSelection::All]),
-        |selection| match selection {
-            DrillSelection::One(drill) => drill.name().into(),
-            DrillSelection::All => "all".into(),
-        },
-    ))
+pub(super) fn selection_parser() -> impl TypedValueParser<Value = FailoverSelection> {
+    let values = FailoverSelection::all_of(TrialCommand::Drill);
+    DrillParser(one_of(values, |value| value.name().into()))
 }
 
 /// Parses `--drill`, and points to `rebound test` for a failover that only that command has.
@@ -187,16 +180,16 @@ impl DeploymentArguments {
     }
 
     /// Returns the settings for the drills of `selection`, on the model and without limits.
-    pub fn settings(&self, selection: &[DrillSelection]) -> RehearsalSettings {
+    pub fn settings(&self, selection: &[FailoverSelection]) -> RehearsalSettings {
         let pinned = match selection {
-            [DrillSelection::One(drill)] if self.position.is_some() => Some(*drill),
+            [FailoverSelection::One(drill)] if self.position.is_some() => Some(*drill),
             _ => None,
         };
 
         RehearsalSettings {
             writes_scenario: false,
             limits: HarmLimits::default(),
-            excuses_imposed_outage: selection.contains(&DrillSelection::All),
+            excuses_imposed_outage: selection.contains(&FailoverSelection::All),
             seeds: None,
             threads: self.jobs.threads(),
             servers: None,

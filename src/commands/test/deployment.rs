@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rebound_batch::program_test::DiscoveryMode;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
-use rebound_trial::platform::Platform;
+use rebound_trial::platform::PlatformProfile;
 
 use super::Arguments;
 use crate::arguments::{RealServerArguments, load_plan};
@@ -20,7 +20,7 @@ pub fn plan(arguments: &Arguments) -> Result<Arc<Plan>, Failure> {
     if let Some(path) = &arguments.drill {
         let plan = load_plan(path, overrides)?;
         if let Some(asked) = platform
-            && Platform::of(&plan) != platform
+            && plan.platform != platform
         {
             return Err(Failure::usage(format!(
                 "--platform {0}: {1} is not a drill of that service: remove the option, or write \
@@ -38,7 +38,7 @@ pub fn plan(arguments: &Arguments) -> Result<Arc<Plan>, Failure> {
             Failure::usage(format!(
                 "--mode {}: {} has one endpoint or a cluster: expected dns or cluster",
                 arguments.mode.name(),
-                platform.title()
+                PlatformProfile::of(platform).title
             ))
         })?,
     };

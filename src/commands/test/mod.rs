@@ -18,6 +18,7 @@ use rebound_batch::{Shard, files};
 use rebound_engine::Duration;
 use rebound_sim::results::{Cause, CheckId};
 use rebound_sim::scenario::escape;
+use rebound_trial::catalogue::FailoverSelection;
 use rebound_trial::limits::HarmLimits;
 
 use crate::arguments::baseline::BaselineArguments;
@@ -67,7 +68,7 @@ pub struct Arguments {
     runner: TestRunnerArguments,
     /// The failovers to run [default: all that fit the deployment]
     #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = selection::parser())]
-    failover: Vec<selection::FailoverSelection>,
+    failover: Vec<FailoverSelection>,
     /// Add runs to the fixed ones for this much wall time, instead of a number of them
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<std::time::Duration>,

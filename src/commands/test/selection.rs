@@ -3,36 +3,13 @@
 use clap::builder::TypedValueParser;
 use itertools::Itertools;
 use rebound_batch::program_test::TestDeployment;
-use rebound_trial::catalogue::{FailoverKind, TrialCommand::Test};
+use rebound_trial::catalogue::{FailoverKind, FailoverSelection, TrialCommand::Test};
 
 use crate::arguments::one_of;
 use crate::exit::Failure;
 
-/// One value of `--failover`.
-#[derive(Copy, Clone, PartialEq, Eq)]
-pub enum FailoverSelection {
-    One(FailoverKind),
-    All,
-}
-
-impl FailoverSelection {
-    fn includes(self, kind: FailoverKind) -> bool {
-        match self {
-            Self::One(selected) => selected == kind,
-            Self::All => true,
-        }
-    }
-}
-
 pub fn parser() -> impl TypedValueParser<Value = FailoverSelection> {
-    let values = FailoverKind::all_of(Test)
-        .map(FailoverSelection::One)
-        .chain([FailoverSelection::All]);
-
-    one_of(values, |selection| match selection {
-        FailoverSelection::One(kind) => kind.name().into(),
-        FailoverSelection::All => "all".into(),
-    })
+    one_of(FailoverSelection::all_of(Test), |value| value.name().into())
 }
 
 /// Returns the selected failovers, by default all that fit, in the order of the catalogue.
@@ -61,8 +38,8 @@ pub fn resolve(
         }
     }
 
-    if !selections.is_empty() {
-        fitting.retain(|kind| selections.iter().any(|selection| selection.includes(*kind)));
+    if !selections.is_empty() && !selections.contains(&FailoverSelection::All) {
+        fitting.retain(|kind| selections.contains(&FailoverSelection::One(*kind)));
     }
 
     // A test without any run would pass.

@@ -7,7 +7,7 @@ use rebound_diagnosis::words::join_with_and;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Base, Behaviour, Remedy as ProposedRule};
 use rebound_trial::features::oldest_version;
-use rebound_trial::platform::Platform;
+use rebound_trial::platform::PlatformProfile;
 
 use crate::patch::ScenarioPatch;
 use crate::recipe::{GroupRecipe, RecipeAdvice, may_have};
@@ -136,11 +136,10 @@ impl Situation<'_> {
         let plan = self.plan;
 
         // The steps of a failover and most settings belong to a managed service.
-        if let Some(platform) = Platform::of(plan) {
+        if let Some(platform) = plan.platform {
             let values = remedy.values(plan);
-            let is_open = values
-                .first()
-                .is_some_and(|(name, _)| platform.lets_customers_set(name));
+            let open = PlatformProfile::of(platform).customer_settings;
+            let is_open = values.first().is_some_and(|(name, _)| open.contains(name));
             if !is_open && !remedy.has(Property::SuitsManagedServices) {
                 return None;
             }

@@ -11,7 +11,6 @@ use rebound_sim::scenario::Plan;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::growth::{FURTHER_SEEDS, HarmChangeStatus, StoredHarm};
 use rebound_trial::judge::{ReasonKind, TrialResult};
-use rebound_trial::platform::Platform;
 use schemars::JsonSchema;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -107,7 +106,7 @@ impl DrillBaseline {
             platform,
         } = &self.scenario;
         let stored = kind_of_deployment(cluster.is_some(), sentinel.is_some(), platform.as_deref());
-        let own_platform = Platform::of(plan).map(<&str>::from);
+        let own_platform = plan.platform.map(<&str>::from);
         let own = kind_of_deployment(
             plan.cluster.is_some(),
             plan.sentinel.is_some(),

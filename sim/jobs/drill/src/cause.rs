@@ -16,7 +16,6 @@ use rebound_trial::catalogue::{FailoverKind, StoppedProcesses};
 use rebound_trial::figures::OutageLength;
 use rebound_trial::measure::MeasuredTrial;
 use rebound_trial::observation::TrialRun;
-use rebound_trial::platform::Platform;
 use rebound_trial::site::replicas_of;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -386,7 +385,7 @@ pub fn has_own_setting(phase: &OutagePhase) -> bool {
 /// Returns the reason why no run of this deployment could have failed over.
 fn of_topology(run: &TrialRun) -> Option<RiskCause> {
     let plan = &run.plan;
-    if Platform::of(plan).is_some() {
+    if plan.platform.is_some() {
         return (!has_replica(plan)).then_some(RiskCause::NoReplica);
     }
 

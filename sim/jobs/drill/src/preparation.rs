@@ -9,25 +9,16 @@ use rebound_import::drill::{DrillError, guesses_library};
 use rebound_import::notes::ImportNotes;
 use rebound_import::variation::{AssumedRange, Assumption};
 use rebound_sim::scenario::Plan;
-use rebound_trial::catalogue::{FailoverKind, TrialCommand};
+use rebound_trial::catalogue::{FailoverKind, FailoverSelection, TrialCommand};
 use rebound_trial::measure::Trial;
 
 use crate::rehearsal::Rehearsal;
 
-/// A value of `--drill`.
-#[derive(Copy, Clone, PartialEq, Eq)]
-pub enum DrillSelection {
-    One(FailoverKind),
-    All,
-}
-
-impl DrillSelection {
-    fn includes(self, drill: FailoverKind, is_managed: bool) -> bool {
-        let is_offered = is_managed || !drill.needs_platform();
-        match self {
-            Self::One(named) => named == drill,
-            Self::All => is_offered && drill.is_extended_in(TrialCommand::Drill),
-        }
+fn includes(selection: FailoverSelection, drill: FailoverKind, is_managed: bool) -> bool {
+    let is_offered = is_managed || !drill.needs_platform();
+    match selection {
+        FailoverSelection::One(named) => named == drill,
+        FailoverSelection::All => is_offered && drill.is_extended_in(TrialCommand::Drill),
     }
 }
 
@@ -55,7 +46,7 @@ impl DrillPreparation {
     /// If a drill that the user has asked for does not fit the deployment.
     pub fn new(
         rehearsal: &Rehearsal<'_>,
-        selection: &[DrillSelection],
+        selection: &[FailoverSelection],
     ) -> Result<Self, DrillError> {
         let required = required_drills(rehearsal, selection);
         let mut collector = DrillNoteCollector {
@@ -76,7 +67,7 @@ impl DrillPreparation {
                 required.contains(drill)
                     || selection
                         .iter()
-                        .any(|part| part.includes(*drill, is_managed))
+                        .any(|part| includes(*part, *drill, is_managed))
             })
             .map(|drill| (drill, collector.prepare(drill)))
             .collect_vec();
@@ -104,14 +95,17 @@ impl DrillPreparation {
 }
 
 /// Returns the drills that must fit the deployment. There is at least one.
-fn required_drills(rehearsal: &Rehearsal<'_>, selection: &[DrillSelection]) -> Vec<FailoverKind> {
+fn required_drills(
+    rehearsal: &Rehearsal<'_>,
+    selection: &[FailoverSelection],
+) -> Vec<FailoverKind> {
     use FailoverKind::{Crash, PlannedFailover, RollingUpgrade};
 
     let mut drills = selection
         .iter()
         .map(|part| match part {
-            DrillSelection::One(drill) => *drill,
-            DrillSelection::All => Crash,
+            FailoverSelection::One(drill) => *drill,
+            FailoverSelection::All => Crash,
         })
         .collect_vec();
     if rehearsal.options.to.is_some() {

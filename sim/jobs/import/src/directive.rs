@@ -105,10 +105,3 @@ fn parse_line(line: &InputLine) -> Result<ConfigDirective, String> {
         Some(_) | None => Err("expected a setting and its value, such as `repl-timeout 60`".into()),
     }
 }
-
-/// Returns the hash by which an ACL rule names a password.
-pub(crate) fn sha256(text: &str) -> String {
-    hmac_sha256::Hash::hash(text.as_bytes())
-        .map(|byte| format!("{byte:02x}"))
-        .concat()
-}

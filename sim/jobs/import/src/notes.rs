@@ -6,7 +6,7 @@ use std::fmt::Display;
 use itertools::Itertools;
 use rebound_sim::scenario::{ProxyHealthCheck, shell_word, truncate};
 use rebound_trial::catalogue::StoppedProcesses;
-use rebound_trial::platform::Platform;
+use rebound_trial::platform::other_service_at;
 
 use crate::concern::{Concern, ImportWarning};
 use crate::defect::{DefectKind, DeploymentDefect, FactOrigin};
@@ -233,7 +233,7 @@ impl ImportNotes {
 
     /// Notes an unknown if `address` belongs to a managed service that no drill imitates.
     pub(crate) fn check_service(&mut self, address: &str) {
-        let Some(service) = Platform::other_service_at(address) else {
+        let Some(service) = other_service_at(address) else {
             return;
         };
 

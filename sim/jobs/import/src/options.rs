@@ -3,9 +3,8 @@
 use clap::ValueEnum;
 use rebound_engine::Duration;
 use rebound_sim::client::ClientLibraryPreset;
-use rebound_sim::scenario::ScenarioOverride;
+use rebound_sim::scenario::{ManagedService, ScenarioOverride};
 pub use rebound_trial::catalogue::FailoverKind;
-use rebound_trial::platform::Platform;
 
 /// The options of `rebound init` with the same names.
 #[derive(Clone, Default)]
@@ -17,7 +16,7 @@ pub struct ImportOptions {
     pub from: Option<String>,
     pub to: Option<String>,
     pub mode: Option<DeploymentMode>,
-    pub platform: Option<Platform>,
+    pub platform: Option<ManagedService>,
     pub replicas: Option<u8>,
     pub service: Option<String>,
     pub placement: Option<HostPlacement>,

@@ -7,7 +7,7 @@ use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{AddressBook, Behaviour, NodeId};
 
 use crate::features::has_coordinated_failover;
-use crate::platform::Platform;
+use crate::platform::PlatformProfile;
 use crate::rollout::Rollout;
 
 /// The name of the primary to which a program's request goes.
@@ -103,8 +103,8 @@ impl FailoverSite<'_> {
 
     /// Returns the time after which the operator or the managed service replaces a failed primary.
     pub(crate) fn operator_delay(&self) -> Duration {
-        Platform::of(self.plan).map_or(OPERATOR_DELAY, |platform| {
-            platform.profile().repair_time.value
+        self.plan.platform.map_or(OPERATOR_DELAY, |platform| {
+            PlatformProfile::of(platform).repair_time.value
         })
     }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use rebound_sim::scenario::LiveRunObstacle;
+use rebound_sim::scenario::LiveUnsupportedFeature;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -124,21 +124,6 @@ impl ConformReport {
     pub fn differs(&self) -> bool {
         let mut verdicts = self.together.iter().map(LiveVsModelStatistics::verdict);
         self.differ > 0 || verdicts.any(|verdict| verdict == LiveVsModelStatsVerdict::Differs)
-    }
-}
-
-/// A part of a scenario, or a check, that live servers do not support.
-#[derive(Clone, Serialize, JsonSchema)]
-pub struct LiveUnsupportedFeature {
-    /// Its JSON path, such as `timeline[2]`, or the name of the check.
-    pub place: String,
-    /// The reason.
-    pub why: String,
-}
-
-impl From<LiveRunObstacle> for LiveUnsupportedFeature {
-    fn from(LiveRunObstacle { place, why }: LiveRunObstacle) -> LiveUnsupportedFeature {
-        LiveUnsupportedFeature { place, why }
     }
 }
 

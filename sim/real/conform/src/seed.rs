@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::{
-    LiveRunObstacle, Plan, RandomFaultsPlan, ResetOptions, StepTiming, TimelineStep,
+    LiveUnsupportedFeature, Plan, RandomFaultsPlan, ResetOptions, StepTiming, TimelineStep,
 };
 use rebound_sim::world::random_faults;
 
@@ -19,8 +19,8 @@ pub fn with_faults_of_seed(plan: &Arc<Plan>, seed: u64) -> Plan {
 pub fn fix_faults(
     plan: &Arc<Plan>,
     seed: u64,
-    obstacles: &[LiveRunObstacle],
-) -> (Plan, Vec<LiveRunObstacle>) {
+    obstacles: &[LiveUnsupportedFeature],
+) -> (Plan, Vec<LiveUnsupportedFeature>) {
     let mut fixed = Plan::clone(plan);
     let mut left_out = Vec::new();
     let drawn = random_faults(plan, seed);
@@ -31,7 +31,7 @@ pub fn fix_faults(
 
         let name = format!("faults.may[{index}]");
         if let Some(obstacle) = obstacles.iter().find(|obstacle| obstacle.place == name) {
-            left_out.push(LiveRunObstacle {
+            left_out.push(LiveUnsupportedFeature {
                 place: format!(
                     "{name}, at {} for {}",
                     Duration(drawn.begins.0),

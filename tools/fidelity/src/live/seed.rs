@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use rebound_conform::seed::fix_faults;
 use rebound_engine::Duration;
-use rebound_sim::scenario::{LiveRunObstacle, Plan, live_obstacles};
+use rebound_sim::scenario::{LiveUnsupportedFeature, Plan, live_obstacles};
 
 /// Time that a real server takes to save or load a snapshot of a scenario's few keys.
 const SNAPSHOT: Duration = Duration::micros(500);
 
 /// Returns a plan whose timeline holds the faults that `seed` chooses, with realistic snapshot
 /// times. Also returns the faults that were skipped because they cannot run live.
-pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<LiveRunObstacle>) {
+pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<LiveUnsupportedFeature>) {
     let (mut fixed, left_out) = fix_faults(plan, seed, &live_obstacles(plan));
     for node in &mut fixed.nodes {
         node.config.snapshot_save = SNAPSHOT;

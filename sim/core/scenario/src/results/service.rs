@@ -12,7 +12,8 @@ use super::run::CommandCounts;
 use rebound_server::valkey::{CommandKind, Flags};
 
 /// Reads and writes, which a failover affects differently.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Deserialize, EnumCount)]
+#[serde(rename_all = "lowercase")]
 pub enum ReadOrWrite {
     /// Any node with the data can serve the command.
     Read,

@@ -9,13 +9,15 @@ use rebound_net::{HostId, TcpTimers};
 use rebound_server::sentinel::SentinelCommand;
 use rebound_server::valkey::codec::MONITORED;
 use rebound_server::valkey::{Config, HASH_SLOTS, Parameter, Persistence};
+use schemars::JsonSchema;
+use serde::Serialize;
 
-/// A part of a scenario that prevents a live run.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LiveRunObstacle {
-    /// The path in the scenario, such as `timeline[2]`.
+/// A part of a scenario, or a check, that live servers do not support.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct LiveUnsupportedFeature {
+    /// Its JSON path, such as `timeline[2]`, or the name of the check.
     pub place: String,
-    /// The reason, as a clause for an error message.
+    /// The reason.
     pub why: String,
 }
 
@@ -56,22 +58,22 @@ fn check_names(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
 
 /// Returns everything in `plan` that prevents a live run. The scenario's version is ignored,
 /// since real servers have their own.
-pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
+pub fn live_obstacles(plan: &Plan) -> Vec<LiveUnsupportedFeature> {
     let mut obstacles = live_obstacles_except_random_faults(plan);
     for (index, spec) in plan.faults.specs.iter().enumerate() {
         if let Some(why) = action_obstacle(plan, &spec.action) {
             let place = format!("faults.may[{index}]");
-            obstacles.push(LiveRunObstacle { place, why });
+            obstacles.push(LiveUnsupportedFeature { place, why });
         }
     }
     obstacles
 }
 
 /// Like [`live_obstacles`], but ignores the entries of `faults.may`.
-pub fn live_obstacles_except_random_faults(plan: &Plan) -> Vec<LiveRunObstacle> {
+pub fn live_obstacles_except_random_faults(plan: &Plan) -> Vec<LiveUnsupportedFeature> {
     let mut obstacles = Vec::new();
     let mut refuse = |place: String, why: &str| {
-        obstacles.push(LiveRunObstacle {
+        obstacles.push(LiveUnsupportedFeature {
             place,
             why: why.to_owned(),
         });

@@ -32,9 +32,18 @@ pub enum ManagedService {
 }
 
 impl ManagedService {
+    pub fn all() -> impl Iterator<Item = ManagedService> {
+        Self::VARIANTS.iter().copied()
+    }
+
+    /// Returns the value of `--platform`.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
     /// Returns the `dns.domain` of a drill on this service.
     pub(crate) fn domain(self) -> String {
-        format!("{}.rebound", <&str>::from(self))
+        format!("{}.rebound", self.name())
     }
 }
 
@@ -46,7 +55,6 @@ pub(super) fn resolve(scenario: &ScenarioFile) -> Result<Option<ManagedService>,
     }
 
     let domain = scenario.dns.as_ref().and_then(|dns| dns.domain.as_ref());
-    let mut services = ManagedService::VARIANTS.iter().copied();
-    let of_domain = services.find(|service| domain == Some(&service.domain()));
+    let of_domain = ManagedService::all().find(|service| domain == Some(&service.domain()));
     Ok(scenario.platform.or(of_domain))
 }

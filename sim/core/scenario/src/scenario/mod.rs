@@ -72,7 +72,7 @@ pub use fault_names::fault_names;
 pub use format::{RestartRole, ScenarioFile};
 pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddressMode};
 pub use live_support::{
-    LIVE_FALLBACK, LiveRunObstacle, live_obstacles, live_obstacles_except_random_faults,
+    LIVE_FALLBACK, LiveUnsupportedFeature, live_obstacles, live_obstacles_except_random_faults,
 };
 pub use load::{
     load, load_with_all_errors, parse, read_text, read_with_all_errors, validate_document,
@@ -81,7 +81,7 @@ pub use managed_service::ManagedService;
 pub use names::{DisplayNames, HostRole};
 pub use normalize::{is_sentinel_setting, setting_name};
 pub use overrides::ScenarioOverride;
-pub use passwords::mask_passwords;
+pub use passwords::{mask_passwords, sha256};
 pub use percentage::{Chance, LossRate, Percentage};
 pub use plan::{
     ClientGroup, ClusterPlan, ExecutionOptions, Expectation, ExpectedVerdict, HostSelector,

@@ -16,13 +16,18 @@ enum WrittenPassword<'a> {
     Sha256(&'a str),
 }
 
+/// Returns the hash by which an ACL rule names a password.
+pub fn sha256(text: &str) -> String {
+    hmac_sha256::Hash::hash(text.as_bytes())
+        .map(|byte| format!("{byte:02x}"))
+        .concat()
+}
+
 impl WrittenPassword<'_> {
     /// Returns the hash by which a server compares passwords, in hexadecimal.
     fn hash(self) -> String {
         match self {
-            WrittenPassword::Plain(text) => hmac_sha256::Hash::hash(text.as_bytes())
-                .map(|byte| format!("{byte:02x}"))
-                .concat(),
+            WrittenPassword::Plain(text) => sha256(text),
             WrittenPassword::Sha256(hash) => hash.to_owned(),
         }
     }

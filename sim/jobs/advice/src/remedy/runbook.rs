@@ -1,7 +1,7 @@
 //! The runbook of one remedy.
 
 use rebound_sim::scenario::Plan;
-use rebound_trial::platform::Platform;
+use rebound_trial::platform::PlatformProfile;
 
 use super::{Remedy, Steps};
 use crate::steps::setting::{
@@ -40,11 +40,11 @@ impl Remedy {
         let mut runbook = Runbook::new(self.sentence.of(plan), self.price);
 
         // A service refuses CONFIG and REPLICAOF, so no test can follow its steps.
-        if let Some(platform) = Platform::of(plan) {
+        if let Some(platform) = plan.platform {
             let request = manual(format!(
                 "Configure {} through the console or the API of {}. Rebound has not run this step.",
                 self.phrase(plan),
-                platform.title()
+                PlatformProfile::of(platform).title
             ));
             runbook.require("Your tier of the service offers this change.");
             runbook.add(RunbookTarget::Configuration, [request]);

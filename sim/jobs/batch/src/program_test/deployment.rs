@@ -5,14 +5,14 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::draft::{ClientGroupDraft, DnsRecordDraft, RunPhase, ScenarioDraft};
 use rebound_sim::scenario::steps::{ActionSpec, NameList, StepSpec};
-use rebound_sim::scenario::{Plan, StepTiming};
+use rebound_sim::scenario::{ManagedService, Plan, StepTiming};
 use rebound_sim::valkey::{AddressBook, Behaviour};
 use rebound_trial::catalogue::{
     FailoverKind, FailoverScript, NodeAddressing, empty_primary, has_shard_names,
 };
 use rebound_trial::churn::DEFAULT_STORM_LIMIT;
 use rebound_trial::observation::stops_sentinel;
-use rebound_trial::platform::Platform;
+use rebound_trial::platform::move_to_service;
 use rebound_trial::request_site::fault_length;
 use rebound_trial::site::{DEMOTION_TIME, FailoverSite, failover_time, first_successor};
 use schemars::JsonSchema;
@@ -127,7 +127,7 @@ impl DiscoveryMode {
     }
 
     /// Returns the built-in deployment on a managed service, unless services lack this mode.
-    pub fn plan_on(self, platform: Platform) -> Option<Plan> {
+    pub fn plan_on(self, platform: ManagedService) -> Option<Plan> {
         if matches!(self, Self::Standalone | Self::Sentinel) {
             return None;
         }
@@ -138,7 +138,7 @@ impl DiscoveryMode {
 
         // The service has its own detection time.
         scenario.remove_settings();
-        platform.host(&mut scenario, ENDPOINT);
+        move_to_service(&mut scenario, platform, ENDPOINT);
         Some(
             scenario
                 .validate(&name)
@@ -147,7 +147,7 @@ impl DiscoveryMode {
     }
 
     /// Returns the name by which reports tell deployments apart, such as `azure cluster`.
-    pub(crate) fn label(self, platform: Option<Platform>) -> String {
+    pub(crate) fn label(self, platform: Option<ManagedService>) -> String {
         match platform {
             None => self.name().to_owned(),
             Some(platform) if self == Self::Dns => platform.name().to_owned(),
@@ -197,7 +197,7 @@ impl TestDeployment {
 
     /// Returns the [label](DiscoveryMode::label) of its mode and platform.
     pub fn label(&self) -> String {
-        self.mode().label(Platform::of(&self.plan))
+        self.mode().label(self.plan.platform)
     }
 
     /// Returns a failover of the primary of a request, or what the deployment lacks for it.

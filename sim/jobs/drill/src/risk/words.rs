@@ -4,7 +4,6 @@ use itertools::Itertools;
 use rebound_import::drill::{MOVED_NAME, SERVICE};
 use rebound_sim::scenario::Plan;
 use rebound_trial::figures::OutageLength;
-use rebound_trial::platform::Platform;
 use rebound_view::{count, short_span};
 
 use super::{RiskExample, RiskKind};
@@ -58,7 +57,7 @@ impl RiskExample<'_> {
             let first = run.plan.document.names.first();
             first.is_some_and(|entry| entry.name == SERVICE)
         });
-        has_assumed_name && Platform::of(plan).is_none()
+        has_assumed_name && plan.platform.is_none()
     }
 
     fn stopped_requests(&self) -> &'static str {
@@ -126,7 +125,7 @@ impl RiskExample<'_> {
 
         let runs = &self.row.sample.runs;
         let lengths = runs.iter().filter_map(|run| run.harm.outage().known_ns());
-        let has_dns_cache = Platform::of(plan).is_some()
+        let has_dns_cache = plan.platform.is_some()
             && plan.cluster.is_none()
             && runs.iter().any(|run| run.position > 0);
         if self.kind == RiskKind::LongOutage

@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use rebound_sim::scenario::{is_access_setting, quote_config_word, setting_name};
-use rebound_trial::platform::Platform;
+use rebound_trial::platform::service_with_os;
 
 use crate::catalog::{self, TOPOLOGY};
 use crate::directive::{ConfigDirective, MASK};
@@ -23,7 +23,7 @@ pub fn info(reply: &str) -> String {
         .map(str::trim)
         .filter(|line| {
             line.split_once(':').is_some_and(|(name, value)| {
-                let names_service = name == "os" && Platform::with_os(value).is_some();
+                let names_service = name == "os" && service_with_os(value).is_some();
                 names_service || is_listed(name, INFO_FIELDS)
             })
         })

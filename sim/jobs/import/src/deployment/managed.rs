@@ -1,7 +1,8 @@
 //! Recognises a managed service, whose customers have neither files nor `CONFIG GET`.
 
 use itertools::Itertools;
-use rebound_trial::platform::Platform;
+use rebound_sim::scenario::ManagedService;
+use rebound_trial::platform::{PlatformProfile, service_with_host, service_with_os};
 
 use crate::catalog::CLOSE_ON_REPLICA_WRITE;
 use crate::files::{InfoOutput, InitInputs};
@@ -14,7 +15,7 @@ pub(crate) fn platform(
     inputs: &InitInputs,
     options: &ImportOptions,
     notes: &mut ImportNotes,
-) -> Option<Platform> {
+) -> Option<ManagedService> {
     if let Some(part) = self_managed_part(inputs, options) {
         if let Some(asked) = options.platform {
             notes.errors.push(format!(
@@ -36,7 +37,7 @@ pub(crate) fn platform(
         notes.errors.push(format!(
             "--platform {}: the inputs are those of {}: remove the option",
             asked.name(),
-            shown.title()
+            PlatformProfile::of(shown).title
         ));
     }
     shown.or(options.platform)
@@ -55,13 +56,13 @@ fn self_managed_part(inputs: &InitInputs, options: &ImportOptions) -> Option<&'s
     }
 }
 
-fn shown_platform(inputs: &InitInputs) -> Option<Platform> {
+fn shown_platform(inputs: &InitInputs) -> Option<ManagedService> {
     let mut systems = inputs.infos.iter().filter_map(|info| info.get("os"));
     let mut members = inputs.cluster_nodes.iter().map(|node| node.ip.as_str());
     inputs
         .platform
-        .or_else(|| systems.find_map(Platform::with_os))
-        .or_else(|| members.find_map(Platform::with_host))
+        .or_else(|| systems.find_map(service_with_os))
+        .or_else(|| members.find_map(service_with_host))
 }
 
 /// Returns whether a parameter group lets a demoted primary keep the connections that write.
@@ -78,7 +79,7 @@ pub(crate) fn keeps_writers_connected(inputs: &InitInputs) -> bool {
 /// Notes the requests that got no reply, and asks for `--platform` if they suggest a service.
 pub(crate) fn report_refusals(
     inputs: &InitInputs,
-    platform: Option<Platform>,
+    platform: Option<ManagedService>,
     options: &ImportOptions,
     notes: &mut ImportNotes,
 ) {
@@ -93,7 +94,7 @@ pub(crate) fn report_refusals(
     if may_be_managed {
         let question = format!(
             "The servers have no CONFIG command, as on a managed service. If this is one, pass --platform with one of {}.",
-            Platform::all().map(Platform::name).join(", ")
+            ManagedService::all().map(ManagedService::name).join(", ")
         );
         // A cluster or `--mode` settles how a primary is replaced, so a warning is enough.
         if is_cluster || options.mode.is_some() {

@@ -9,8 +9,8 @@ pub(crate) mod settings;
 pub(crate) mod topology;
 
 use rebound_sim::client::preset;
-use rebound_sim::scenario::{is_sentinel_setting, setting_name};
-use rebound_trial::platform::Platform;
+use rebound_sim::scenario::{ManagedService, is_sentinel_setting, setting_name};
+use rebound_trial::platform::PlatformProfile;
 
 use crate::catalog::is_modelled;
 use crate::files::containers::{ClusterCreation, PodSpec};
@@ -53,7 +53,7 @@ pub struct ImportedDeployment {
     /// The addresses by which replies know the current primary.
     pub observed_primary: Vec<String>,
     /// The managed service that runs the servers.
-    pub platform: Option<Platform>,
+    pub platform: Option<ManagedService>,
     /// True if that service is set not to disconnect the clients of a demoted primary.
     pub keeps_writers_connected: bool,
     has_sentinels: bool,
@@ -74,7 +74,7 @@ impl ImportedDeployment {
         let mut deployment = ImportedDeployment {
             passwords: passwords::collect(&inputs.processes),
             platform,
-            keeps_writers_connected: platform == Some(Platform::ElastiCache)
+            keeps_writers_connected: platform == Some(ManagedService::ElastiCache)
                 && managed::keeps_writers_connected(&inputs),
             has_sentinels: inputs.has_sentinels(),
             ..ImportedDeployment::default()
@@ -197,10 +197,10 @@ impl ImportedDeployment {
 
     /// Returns the input that shows the settings of the servers.
     pub(crate) fn settings_input(&self) -> &'static str {
-        self.platform.map_or(
-            "valkey.conf or the output of CONFIG GET *",
-            Platform::settings_input,
-        )
+        self.platform
+            .map_or("valkey.conf or the output of CONFIG GET *", |platform| {
+                PlatformProfile::of(platform).settings_input
+            })
     }
 
     /// Returns whether a reply shows a replica that is connected.
@@ -269,7 +269,7 @@ impl ImportedDeployment {
             return match self.platform {
                 Some(platform) if mode == DeploymentMode::Sentinel => Err(format!(
                     "--client: {} has no Sentinels: expected a client of one endpoint or a cluster",
-                    platform.title()
+                    PlatformProfile::of(platform).title
                 )),
                 Some(_) | None => Ok(mode),
             };

@@ -1,8 +1,8 @@
 //! The passwords in directives. One that is not known is never reported as a mismatch.
 
-use rebound_sim::scenario::setting_name;
+use rebound_sim::scenario::{setting_name, sha256};
 
-use crate::directive::{ConfigDirective, sha256};
+use crate::directive::ConfigDirective;
 use crate::notes::ImportNotes;
 use crate::process::ProcessConfig;
 use crate::template::{is_placeholder, is_unknown};

@@ -3,10 +3,10 @@
 use rebound_engine::Duration;
 use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::steps::{ActionSpec, StepSpec};
-use rebound_sim::scenario::{NodePlan, Plan};
+use rebound_sim::scenario::{ManagedService, NodePlan, Plan};
 use rebound_sim::valkey::NodeId;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript, StoppedProcesses};
-use rebound_trial::platform::{Platform, endpoint_failover_time};
+use rebound_trial::platform::{endpoint_failover_time, move_to_service};
 use rebound_trial::site::{
     DEMOTION_TIME, FailoverSite, failover_time, replicas_of, successor_among,
 };
@@ -70,7 +70,7 @@ pub fn seconds(span: Duration) -> u64 {
 
 /// Refuses a drill that a managed service does not have, before it asks for further inputs.
 pub(crate) fn check_platform(
-    platform: Option<Platform>,
+    platform: Option<ManagedService>,
     mode: DeploymentMode,
     drill: FailoverKind,
 ) -> Result<(), DrillError> {
@@ -85,13 +85,13 @@ pub(crate) fn check_platform(
 /// the clients' cached DNS record can have, of which `position` selects one.
 pub(crate) fn move_to_platform(
     scenario: &mut ScenarioDraft,
-    platform: Platform,
+    platform: ManagedService,
     position: usize,
 ) -> usize {
     /// The seconds for which the clients have had the record when the fault begins.
     const RECORD_AGES: [u64; 3] = [2, 6, START];
 
-    platform.host(scenario, SERVICE);
+    move_to_service(scenario, platform, SERVICE);
     if !scenario.has_dns_records() {
         return 1;
     }

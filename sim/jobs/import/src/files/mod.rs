@@ -14,8 +14,8 @@ mod reply;
 mod sentinel_reply;
 mod terminal;
 
-use rebound_sim::scenario::truncate;
-use rebound_trial::platform::Platform;
+use rebound_sim::scenario::{ManagedService, truncate};
+use rebound_trial::platform::service_with_host;
 
 use crate::directive::{self, ConfigDirective};
 use crate::notes::ImportNotes;
@@ -53,7 +53,7 @@ pub struct InitInputs {
     /// The replicas per shard with which a manifest creates its cluster.
     pub cluster_replicas: Option<usize>,
     /// The managed service that a parameter group or a prompt belongs to.
-    pub platform: Option<Platform>,
+    pub platform: Option<ManagedService>,
     /// A message for each request that got an error or no reply.
     pub refusals: Vec<InputLine>,
 }
@@ -66,7 +66,7 @@ impl InitInputs {
             inputs.texts.push((text.path.clone(), text.lines.clone()));
             // The host name in a prompt can be that of a managed service.
             for server in text.lines.iter().filter_map(terminal::server_of) {
-                inputs.platform = inputs.platform.or(Platform::with_host(&server));
+                inputs.platform = inputs.platform.or(service_with_host(&server));
                 notes.check_service(&server);
             }
         }
@@ -207,7 +207,7 @@ impl InitInputs {
                 return settings.into_iter().map(reply).collect();
             }
             InitInputContent::ParameterGroup(directives) => {
-                self.platform = Some(Platform::ElastiCache);
+                self.platform = Some(ManagedService::ElastiCache);
                 notes.assume("The parameters that depend on the node type have Valkey's defaults.");
                 (InitInputFormat::Elasticache, Some(reply(directives)))
             }

@@ -6,10 +6,10 @@ use std::sync::LazyLock;
 
 use itertools::Itertools;
 use rebound_host::script_folder::ScriptPod;
+use rebound_sim::scenario::sha256;
 use rebound_sim::text::{SecretReach, is_password_setting, names_password, url_passwords};
 use regex_lite::Regex;
 
-use crate::directive::sha256;
 use crate::source::is_listed;
 use crate::template::is_unknown;
 

@@ -2,12 +2,13 @@
 
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::Stopped;
+use rebound_scenario::scenario::ManagedService;
 use rebound_scenario::scenario::steps::StepSpec;
 use rebound_server::valkey::NodeId;
 
 use super::FailoverKind::{self, *};
 use super::{FailoverScript, ScriptOrMisfit, ServiceOffer, in_seconds};
-use crate::platform::Platform;
+use crate::platform::PlatformProfile;
 use crate::site::{FailoverSite, host_and_port};
 use crate::steps::{after, close, command, first, freeze, kill, once, optional, terminate, then};
 
@@ -16,14 +17,14 @@ const SHARDS_FOR_ELECTION: usize = 3;
 
 impl FailoverKind {
     /// Returns the reason why a service does not have this failover, as a predicate.
-    pub fn misfit_on(self, platform: Platform, is_cluster: bool) -> Option<&'static str> {
-        let profile = platform.profile();
+    pub fn misfit_on(self, platform: ManagedService, is_cluster: bool) -> Option<&'static str> {
+        let profile = PlatformProfile::of(platform);
         let is_imitated = match self.properties().on_services {
             ServiceOffer::None => false,
             ServiceOffer::All => true,
             ServiceOffer::Clusters => is_cluster,
             // The reports of this loop come from ElastiCache, whose nodes announce host names.
-            ServiceOffer::NamedClusters => is_cluster && platform == Platform::ElastiCache,
+            ServiceOffer::NamedClusters => is_cluster && platform == ManagedService::ElastiCache,
             ServiceOffer::KeepingConnections => !is_cluster && profile.leaves_connections.is_some(),
             ServiceOffer::ServingInMaintenance => {
                 !is_cluster && profile.serves_in_maintenance.is_some()
@@ -36,7 +37,7 @@ impl FailoverKind {
 impl FailoverSite<'_> {
     /// Returns the service's form of a failover, or `None` if the usual script applies.
     pub(super) fn managed_script(&self, kind: FailoverKind) -> Option<ScriptOrMisfit> {
-        let platform = Platform::of(self.plan)?;
+        let platform = self.plan.platform?;
         if let Some(why) = kind.misfit_on(platform, self.plan.cluster.is_some()) {
             return Some(Err(why));
         }
@@ -44,7 +45,7 @@ impl FailoverSite<'_> {
             return None;
         }
 
-        let profile = platform.profile();
+        let profile = PlatformProfile::of(platform);
         let is_silent = kind.stops().is_host_loss();
         let hangs_until_replaced =
             kind == FrozenPrimary || (is_silent && profile.closes_silent_connections.value);
@@ -66,7 +67,7 @@ impl FailoverSite<'_> {
     /// cluster cannot elect, or attaches the other replicas to the new primary.
     pub(super) fn service_repairs(&self) -> Vec<StepSpec> {
         let plan = self.plan;
-        if Platform::of(plan).is_none() {
+        if plan.platform.is_none() {
             return Vec::new();
         }
         let Some((successor, name)) = self.replica else {

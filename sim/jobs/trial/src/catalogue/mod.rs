@@ -101,6 +101,29 @@ pub enum TrialCommand {
     Drill,
 }
 
+/// A value of `--failover` or `--drill`.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum FailoverSelection {
+    One(FailoverKind),
+    All,
+}
+
+impl FailoverSelection {
+    /// Returns the values that `command` accepts.
+    pub fn all_of(command: TrialCommand) -> impl Iterator<Item = FailoverSelection> {
+        FailoverKind::all_of(command)
+            .map(Self::One)
+            .chain([Self::All])
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::One(kind) => kind.name(),
+            Self::All => "all",
+        }
+    }
+}
+
 impl FailoverKind {
     /// Returns the name that no other failover has in the catalogue.
     pub fn name(self) -> &'static str {
@@ -113,19 +136,13 @@ impl FailoverKind {
         Some(kind.properties())
     }
 
-    /// Returns the selections of `command` that run it.
-    pub(crate) fn offer_in(self, command: TrialCommand) -> FailoverOffer {
-        match command {
-            TrialCommand::Test if self.properties().is_in_test => FailoverOffer::Default,
-            TrialCommand::Test => FailoverOffer::Absent,
-            TrialCommand::Drill => self.properties().in_drill,
-        }
-    }
-
     /// Returns the failovers that `command` offers.
     pub fn all_of(command: TrialCommand) -> impl Iterator<Item = FailoverKind> + Clone {
-        (Self::VARIANTS.iter().copied())
-            .filter(move |kind| kind.offer_in(command) != FailoverOffer::Absent)
+        let kinds = Self::VARIANTS.iter().copied();
+        kinds.filter(move |kind| match command {
+            TrialCommand::Test => kind.properties().is_in_test,
+            TrialCommand::Drill => kind.properties().in_drill != FailoverOffer::Absent,
+        })
     }
 
     /// Returns whether `drill` tests every fix with it.
@@ -135,10 +152,11 @@ impl FailoverKind {
 
     /// Returns whether `--failover all` or `--drill all` runs it. The others run only by name.
     pub fn is_extended_in(self, command: TrialCommand) -> bool {
-        !matches!(
-            self.offer_in(command),
-            FailoverOffer::Absent | FailoverOffer::ByName
-        )
+        use FailoverOffer::{Default, Extended};
+        match command {
+            TrialCommand::Test => self.properties().is_in_test,
+            TrialCommand::Drill => matches!(self.properties().in_drill, Default | Extended),
+        }
     }
 
     /// Returns whether only a managed service has it.

@@ -6,7 +6,7 @@ use std::fmt;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::ExternalRequestId;
 
-use super::Platform;
+use super::PlatformProfile;
 
 /// The major and minor version of a server.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -81,10 +81,10 @@ fn newer_command(
 /// Returns a warning for each command of a recorded run that its service would reject. The simulated
 /// servers are newer, so the run itself shows no error.
 pub fn newer_command_warnings(plan: &Plan) -> Vec<String> {
-    let (Some(platform), Some(recording)) = (Platform::of(plan), &plan.visit) else {
+    let (Some(platform), Some(recording)) = (plan.platform, &plan.visit) else {
         return Vec::new();
     };
-    let Some(version) = &platform.profile().server_version else {
+    let Some(version) = &PlatformProfile::of(platform).server_version else {
         return Vec::new();
     };
 
@@ -102,7 +102,7 @@ pub fn newer_command_warnings(plan: &Plan) -> Vec<String> {
         format!(
             "{} needs version {since}, but {} runs {}; use {replacement}, or check that your tier is newer",
             command.replace('|', " "),
-            platform.title(),
+            PlatformProfile::of(platform).title,
             version.value
         )
     };

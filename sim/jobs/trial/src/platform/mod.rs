@@ -11,134 +11,61 @@ use rebound_engine::Duration;
 use rebound_scenario::scenario::draft::{DnsRecordDraft, ScenarioDraft};
 use rebound_scenario::scenario::steps::NameList;
 use rebound_scenario::scenario::{ManagedService, Plan};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use strum::{IntoStaticStr, VariantArray};
 
 pub use commands::newer_command_warnings;
-pub(crate) use profiles::PlatformProfile;
+pub use profiles::PlatformProfile;
 pub use report::{PlatformFact, PlatformFactBasis, PlatformReport};
 
-/// A managed service.
-#[derive(
-    Copy,
-    Clone,
-    Debug,
-    PartialEq,
-    Eq,
-    Serialize,
-    Deserialize,
-    JsonSchema,
-    IntoStaticStr,
-    VariantArray,
-)]
-#[serde(rename_all = "lowercase")]
-#[strum(serialize_all = "lowercase")]
-pub enum Platform {
-    ElastiCache,
-    Azure,
-    Memorystore,
+/// Returns the service whose servers report this `os` in `INFO`.
+pub fn service_with_os(os: &str) -> Option<ManagedService> {
+    ManagedService::all().find(|&platform| PlatformProfile::of(platform).os == Some(os))
 }
 
-impl Platform {
-    pub fn all() -> impl Iterator<Item = Platform> {
-        Self::VARIANTS.iter().copied()
-    }
+/// Returns the service to which a host name belongs. A port may follow the name.
+pub fn service_with_host(address: &str) -> Option<ManagedService> {
+    let host = address.split(':').next()?.to_ascii_lowercase();
+    ManagedService::all().find(|&platform| {
+        let suffix = PlatformProfile::of(platform).host_suffix;
+        suffix.is_some_and(|suffix| host.ends_with(suffix))
+    })
+}
 
-    /// Returns the service that a scenario imitates.
-    pub fn of(plan: &Plan) -> Option<Platform> {
-        let service = plan.platform?;
-        Self::all().find(|platform| platform.service() == service)
-    }
+/// Returns the name of the service to which a host name belongs, if no profile imitates it.
+pub fn other_service_at(address: &str) -> Option<&'static str> {
+    let host = address.split(':').next()?.to_ascii_lowercase();
+    let mut services = profiles::OTHER_SERVICES.iter();
+    let (title, ..) =
+        services.find(|(_, label, suffix)| host.contains(label) && host.ends_with(suffix))?;
+    Some(title)
+}
 
-    /// Returns the service whose servers report this `os` in `INFO`.
-    pub fn with_os(os: &str) -> Option<Platform> {
-        Self::all().find(|platform| platform.profile().os == Some(os))
-    }
+/// Moves a scenario to `service`. Without a cluster, its clients start at the name `endpoint`,
+/// which leads to its first node. A cluster keeps the settings that it states.
+pub fn move_to_service(scenario: &mut ScenarioDraft, service: ManagedService, endpoint: &str) {
+    const NODE_TIMEOUT: &str = "cluster-node-timeout";
+    const FULL_COVERAGE: &str = "cluster-require-full-coverage";
 
-    /// Returns the service to which a host name belongs. A port may follow the name.
-    pub fn with_host(address: &str) -> Option<Platform> {
-        let host = address.split(':').next()?.to_ascii_lowercase();
-        Self::all().find(|platform| {
-            let suffix = platform.profile().host_suffix;
-            suffix.is_some_and(|suffix| host.ends_with(suffix))
-        })
-    }
+    let profile = PlatformProfile::of(service);
+    scenario.set_platform(service);
 
-    /// Returns the name of the service to which a host name belongs, if no profile imitates it.
-    pub fn other_service_at(address: &str) -> Option<&'static str> {
-        let host = address.split(':').next()?.to_ascii_lowercase();
-        let mut services = profiles::OTHER_SERVICES.iter();
-        let (title, ..) =
-            services.find(|(_, label, suffix)| host.contains(label) && host.ends_with(suffix))?;
-        Some(title)
-    }
-
-    /// Returns the value of `--platform`.
-    pub fn name(self) -> &'static str {
-        self.into()
-    }
-
-    /// Returns the vendor's name for the service.
-    pub fn title(self) -> &'static str {
-        self.profile().title
-    }
-
-    /// Returns the input from which `init` learns the settings of the service.
-    pub fn settings_input(self) -> &'static str {
-        self.profile().settings_input
-    }
-
-    pub(crate) fn profile(self) -> &'static PlatformProfile {
-        match self {
-            Platform::ElastiCache => &profiles::ELASTICACHE,
-            Platform::Azure => &profiles::AZURE,
-            Platform::Memorystore => &profiles::MEMORYSTORE,
+    if scenario.has_cluster() {
+        if !scenario.has_setting(NODE_TIMEOUT) {
+            scenario.set_setting(NODE_TIMEOUT, profile.node_timeout.value);
         }
+        if !scenario.has_setting(FULL_COVERAGE) {
+            scenario.set_setting(FULL_COVERAGE, profile.requires_full_coverage.value);
+        }
+        return;
     }
 
-    /// Returns the value of a scenario's `platform` field.
-    fn service(self) -> ManagedService {
-        match self {
-            Platform::ElastiCache => ManagedService::ElastiCache,
-            Platform::Azure => ManagedService::Azure,
-            Platform::Memorystore => ManagedService::Memorystore,
-        }
-    }
-
-    /// Moves a scenario to the service. Without a cluster, its clients start at the name `endpoint`,
-    /// which leads to its first node. A cluster keeps the settings that it states.
-    pub fn host(self, scenario: &mut ScenarioDraft, endpoint: &str) {
-        const NODE_TIMEOUT: &str = "cluster-node-timeout";
-        const FULL_COVERAGE: &str = "cluster-require-full-coverage";
-
-        let profile = self.profile();
-        scenario.set_platform(self.service());
-
-        if scenario.has_cluster() {
-            if !scenario.has_setting(NODE_TIMEOUT) {
-                scenario.set_setting(NODE_TIMEOUT, profile.node_timeout.value);
-            }
-            if !scenario.has_setting(FULL_COVERAGE) {
-                scenario.set_setting(FULL_COVERAGE, profile.requires_full_coverage.value);
-            }
-            return;
-        }
-
-        let primary = scenario.first_node().unwrap_or_default().to_owned();
-        scenario.set_endpoint(endpoint, &NameList::One(primary));
-        if let Some(ttl) = profile.record_ttl.value {
-            scenario.set_dns_records(&[DnsRecordDraft {
-                name: endpoint.to_owned(),
-                ttl: Some(ttl),
-                ..DnsRecordDraft::default()
-            }]);
-        }
-    }
-
-    /// Returns whether a customer can change this setting of the servers.
-    pub fn lets_customers_set(self, setting: &str) -> bool {
-        self.profile().customer_settings.contains(&setting)
+    let primary = scenario.first_node().unwrap_or_default().to_owned();
+    scenario.set_endpoint(endpoint, &NameList::One(primary));
+    if let Some(ttl) = profile.record_ttl.value {
+        scenario.set_dns_records(&[DnsRecordDraft {
+            name: endpoint.to_owned(),
+            ttl: Some(ttl),
+            ..DnsRecordDraft::default()
+        }]);
     }
 }
 
@@ -149,7 +76,7 @@ pub fn endpoint_failover_time(plan: &Plan) -> Option<Duration> {
         return None;
     }
 
-    let repair = Platform::of(plan)?.profile().repair_time.value;
+    let repair = PlatformProfile::of(plan.platform?).repair_time.value;
     Some(repair + endpoint_ttl(plan).unwrap_or_default())
 }
 

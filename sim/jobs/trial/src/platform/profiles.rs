@@ -3,6 +3,7 @@
 //! Where a source gives a range, the profile has its upper end.
 
 use rebound_engine::Duration;
+use rebound_scenario::scenario::ManagedService;
 
 use super::PlatformFactBasis;
 use super::commands::CommandSetVersion;
@@ -40,39 +41,51 @@ pub(super) const fn assumed<T>(value: T, source: &'static str) -> Sourced<T> {
 }
 
 /// The behaviour of a service, as its clients see it.
-pub(crate) struct PlatformProfile {
+pub struct PlatformProfile {
+    /// The vendor's name for it.
     pub title: &'static str,
     /// The `os` of `INFO`, if only this service reports it.
-    pub os: Option<&'static str>,
-    pub host_suffix: Option<&'static str>,
+    pub(crate) os: Option<&'static str>,
+    pub(crate) host_suffix: Option<&'static str>,
+    /// The input from which `init` learns its settings.
     pub settings_input: &'static str,
     /// The server settings that can affect a failover, and that a customer can change.
     pub customer_settings: &'static [&'static str],
     /// The newest version that it offers, or `None` if customers can choose a current one.
-    pub server_version: Option<Sourced<CommandSetVersion>>,
+    pub(crate) server_version: Option<Sourced<CommandSetVersion>>,
 
     /// The TTL of the endpoint's DNS record if that moves, or `None` if the address stays.
-    pub record_ttl: Sourced<Option<Duration>>,
+    pub(crate) record_ttl: Sourced<Option<Duration>>,
     /// The time without a primary in a planned failover.
-    pub maintenance_time: Sourced<Duration>,
+    pub(crate) maintenance_time: Sourced<Duration>,
     /// Any evidence that a maintenance can also go on serving writes.
-    pub serves_in_maintenance: Option<Sourced<()>>,
+    pub(crate) serves_in_maintenance: Option<Sourced<()>>,
     /// The time from the failure of a primary until its replica is promoted.
-    pub repair_time: Sourced<Duration>,
+    pub(crate) repair_time: Sourced<Duration>,
     /// The evidence that a planned failover closes the old primary's connections.
-    pub closes_connections: Sourced<()>,
+    pub(crate) closes_connections: Sourced<()>,
     /// Any evidence that it can also leave them open, so that writes get `READONLY`.
-    pub leaves_connections: Option<Sourced<()>>,
+    pub(crate) leaves_connections: Option<Sourced<()>>,
     /// Whether the promotion closes the connections to a host that has gone silent.
-    pub closes_silent_connections: Sourced<bool>,
+    pub(crate) closes_silent_connections: Sourced<bool>,
 
     /// The `cluster-node-timeout` of a cluster.
-    pub node_timeout: Sourced<Duration>,
+    pub(crate) node_timeout: Sourced<Duration>,
     /// The `cluster-require-full-coverage` of a cluster.
-    pub requires_full_coverage: Sourced<bool>,
+    pub(crate) requires_full_coverage: Sourced<bool>,
 }
 
-pub(super) const ELASTICACHE: PlatformProfile = PlatformProfile {
+impl PlatformProfile {
+    pub fn of(service: ManagedService) -> &'static PlatformProfile {
+        match service {
+            ManagedService::ElastiCache => &ELASTICACHE,
+            ManagedService::Azure => &AZURE,
+            ManagedService::Memorystore => &MEMORYSTORE,
+        }
+    }
+}
+
+const ELASTICACHE: PlatformProfile = PlatformProfile {
     title: "Amazon ElastiCache",
     os: Some("Amazon ElastiCache"),
     host_suffix: Some(".cache.amazonaws.com"),
@@ -107,7 +120,7 @@ pub(super) const ELASTICACHE: PlatformProfile = PlatformProfile {
 /// <https://learn.microsoft.com/en-us/azure/azure-cache-for-redis/cache-failover>
 const AZURE_FAILOVER: &str = "\"Failover and patching\"";
 
-pub(super) const AZURE: PlatformProfile = PlatformProfile {
+const AZURE: PlatformProfile = PlatformProfile {
     title: "Azure Cache for Redis",
     os: None,
     host_suffix: Some(".redis.cache.windows.net"),
@@ -136,7 +149,7 @@ pub(super) const AZURE: PlatformProfile = PlatformProfile {
 /// <https://cloud.google.com/memorystore/docs/redis/high-availability>
 const MEMORYSTORE_AVAILABILITY: &str = "\"High availability for Memorystore for Redis\"";
 
-pub(super) const MEMORYSTORE: PlatformProfile = PlatformProfile {
+const MEMORYSTORE: PlatformProfile = PlatformProfile {
     title: "Google Cloud Memorystore",
     os: None,
     host_suffix: None,

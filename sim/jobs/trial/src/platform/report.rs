@@ -1,12 +1,12 @@
 //! The account that a report gives of an imitated service.
 
 use itertools::Itertools;
-use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::{ManagedService, Plan};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::endpoint_ttl;
 use super::profiles::{PlatformProfile, Sourced, assumed};
-use super::{Platform, endpoint_ttl};
 
 const OWN_CHOICE: &str = "Rebound's approximation";
 
@@ -15,7 +15,7 @@ const OWN_CHOICE: &str = "Rebound's approximation";
 #[serde(deny_unknown_fields)]
 pub struct PlatformReport {
     /// The value of `--platform`.
-    pub name: Platform,
+    pub name: ManagedService,
     /// The sentence that says that no service was measured.
     pub notice: String,
     /// The behaviours of the imitation, except those that the user has set.
@@ -50,13 +50,13 @@ pub enum PlatformFactBasis {
 impl PlatformReport {
     /// Describes the service that a scenario imitates, if any.
     pub fn of(plan: &Plan) -> Option<PlatformReport> {
-        let platform = Platform::of(plan)?;
+        let platform = plan.platform?;
         let mut facts = if plan.cluster.is_some() {
-            cluster_facts(platform.profile(), plan)
+            cluster_facts(PlatformProfile::of(platform), plan)
         } else {
-            endpoint_facts(platform.profile(), plan)
+            endpoint_facts(PlatformProfile::of(platform), plan)
         };
-        if let Some(version) = &platform.profile().server_version {
+        if let Some(version) = &PlatformProfile::of(platform).server_version {
             facts.push(version.fact(format!("the service runs version {}", version.value)));
         }
 
@@ -64,7 +64,7 @@ impl PlatformReport {
             name: platform,
             notice: format!(
                 "This imitates the documentation of {}. No service was measured.",
-                platform.title()
+                PlatformProfile::of(platform).title
             ),
             facts,
         })

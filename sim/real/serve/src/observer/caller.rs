@@ -18,17 +18,10 @@ const MAX_QUOTED_CHARS: usize = 200;
 #[serde(deny_unknown_fields, expecting = "an object")]
 struct CallLine {
     call: Value,
-    kind: Option<CallKind>,
+    kind: Option<ReadOrWrite>,
     key: Option<String>,
     ok: Option<bool>,
     error: Option<String>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum CallKind {
-    Read,
-    Write,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -152,10 +145,6 @@ impl CallerLog {
                 if self.open.insert((id, process), self.calls.len()).is_some() {
                     return Err(LineProblem::AlreadyOpen);
                 }
-                let kind = match kind {
-                    CallKind::Read => ReadOrWrite::Read,
-                    CallKind::Write => ReadOrWrite::Write,
-                };
                 self.calls.push(ReportedCall {
                     process,
                     kind,

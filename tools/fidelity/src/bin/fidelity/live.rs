@@ -8,14 +8,14 @@ use std::sync::{Arc, Mutex};
 use clap::Args;
 use rebound_batch::files;
 use rebound_conform::ServerBinary;
-use rebound_conform::report::{ConformResults, ConformRun, LiveUnsupportedFeature};
+use rebound_conform::report::{ConformResults, ConformRun};
 use rebound_fidelity::live::{plan_for_seed, verdict};
 use rebound_fidelity::recording::RecordingFileLine;
 use rebound_fidelity::{ReferenceModelRuns, check_live_support};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{
-    LiveRunObstacle, Plan, live_obstacles, live_obstacles_except_random_faults, portable_file_name,
-    shell_path,
+    LiveUnsupportedFeature, Plan, live_obstacles, live_obstacles_except_random_faults,
+    portable_file_name, shell_path,
 };
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
@@ -53,7 +53,7 @@ struct LiveRunJob<'a> {
     plan: &'a Arc<Plan>,
     /// `plan`, with its random faults fixed to those of the seed.
     driven: Arc<Plan>,
-    left_out: Vec<LiveRunObstacle>,
+    left_out: Vec<LiveUnsupportedFeature>,
     n: u32,
 }
 
@@ -175,7 +175,7 @@ impl LiveRunJob<'_> {
         Ok(ConformRun {
             thrown_away,
             not_judged: not_judged.collect(),
-            left_out: self.left_out.iter().cloned().map(Into::into).collect(),
+            left_out: self.left_out.clone(),
             findings,
             recording,
             ..ConformRun::new(&self.binary.path, agreement)

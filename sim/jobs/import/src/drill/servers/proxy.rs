@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use itertools::Itertools;
-use rebound_sim::scenario::{quote_config_word, shell_word};
+use rebound_sim::scenario::{quote_config_word, sha256, shell_word};
 use serde_json::Value;
 
 use super::DrillServers;
@@ -14,7 +14,7 @@ use crate::defect::DefectKind;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
 use crate::deployment::topology::{ImportedNode, check_cluster_domain, find_by_name};
-use crate::directive::{MASK, sha256};
+use crate::directive::MASK;
 use crate::drill::PROXY;
 use crate::drill::warnings::acl::AclUser;
 use crate::files::ImportedProxy;

@@ -7,7 +7,6 @@ use itertools::Itertools;
 use rebound_advice::steps::PROMPT_RISE;
 use rebound_engine::Duration;
 use rebound_sim::scenario::{NodePlan, Plan};
-use rebound_trial::platform::Platform;
 use rebound_view::{count, short_span};
 
 use crate::concern::ImportWarning;
@@ -138,7 +137,7 @@ fn of_shards(plan: &Plan) -> Vec<ImportWarning> {
         .collect();
 
     let mut warnings = Vec::new();
-    if plan.cluster.is_some() && Platform::of(plan).is_none() && shards.len() < 3 {
+    if plan.cluster.is_some() && plan.platform.is_none() && shards.len() < 3 {
         let all = plan.nodes.iter().filter(|node| node.replica_of.is_none());
         warnings.push(if all.count() > shards.len() {
             ImportWarning::of_defect(DefectKind::NoMajority, format!(
@@ -168,7 +167,7 @@ fn of_shards(plan: &Plan) -> Vec<ImportWarning> {
 
 /// Returns whether a failed primary is meant to be replaced without an operator.
 fn fails_over(plan: &Plan) -> bool {
-    Platform::of(plan).is_some() || plan.cluster.is_some() || plan.sentinel.is_some()
+    plan.platform.is_some() || plan.cluster.is_some() || plan.sentinel.is_some()
 }
 
 /// Reports a primary that none of its replicas can replace, or whose successor nothing can.
@@ -259,7 +258,7 @@ fn of_persistence(
         .as_ref()
         .is_some_and(|points| points.to_string().is_empty());
     let has_files = !never_saves || config.appendonly;
-    if has_files || replicas.is_empty() || Platform::of(plan).is_some() {
+    if has_files || replicas.is_empty() || plan.platform.is_some() {
         return None;
     }
 

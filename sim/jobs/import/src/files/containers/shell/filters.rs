@@ -56,7 +56,7 @@ impl ScriptTracer<'_, '_> {
                 let hash = if name == "sha1sum" {
                     sha1_smol::Sha1::from(input).digest().to_string()
                 } else {
-                    crate::directive::sha256(&input)
+                    rebound_sim::scenario::sha256(&input)
                 };
                 FileText::new(&self.place, &format!("{hash}  -\n"))
             }
