@@ -6,7 +6,7 @@
 use rebound_engine::{Duration, RunLimits, Time};
 use rebound_server::sentinel::Release;
 use rebound_server::valkey::{Base, Behaviour};
-use rebound_stored::migrations::scenario::rename_former_libraries;
+use rebound_stored::migrations::scenario::{has_former_defaults, rename_former_libraries};
 use serde_json::{Value, json};
 
 use super::error::FieldError;
@@ -42,6 +42,12 @@ impl Plan {
     /// Returns the scenario with the defaults that it has in a run under `version`.
     pub fn spelled_out(&self, version: &Behaviour) -> Value {
         let mut document = Value::clone(&self.written);
+        // The former defaults are spelled out already, so its source must not select them again.
+        if has_former_defaults(&document) {
+            let source = document["source"].as_str().unwrap_or_default();
+            document["source"] = format!("From an earlier release: {source}").into();
+        }
+
         state(&mut document["version"], self.version.name);
         state_save(self, &mut document, DEFAULT_SAVE_POINTS);
         for (index, group) in self.document.clients.iter().enumerate() {
