@@ -115,10 +115,9 @@ mod tests {
     fn the_limit_of_the_processor_is_a_row_and_no_warning() {
         let programs = [ProgramReport {
             group: "app".to_owned(),
-            warnings: vec![
-                ProgramReport::RDRAND_WARNING.to_owned(),
-                "it spins".to_owned(),
-            ],
+            warnings: [ProgramReport::RDRAND_WARNING, "it spins"]
+                .map(String::from)
+                .into(),
             ..ProgramReport::default()
         }];
         assert_eq!(warnings(&programs), ["In the run of app: it spins."]);
