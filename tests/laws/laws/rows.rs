@@ -218,7 +218,11 @@ fn judge_comparison(case: &Case, judgements: &mut Judgements) -> Result<(), Comm
     judgements.add(OWN, names_own_versions(case, table.own_versions.as_ref()));
 
     for (column, row) in scenario.versions.iter().zip(&table.rows) {
-        let line = sweep_line(case, &column.version);
+        let mut line = sweep_line(case, &column.version);
+        // Only a comparison has this check on by default.
+        if column.findings.contains_key("stale-read") {
+            line += " --set stale-read=yes";
+        }
         let sweep: Sweep = case.folder.json(&line)?;
 
         let findings = column.findings.iter();

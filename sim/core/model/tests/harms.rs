@@ -33,7 +33,8 @@ fn run(parts: &[&str]) -> (RunReport, RunHarm) {
 #[test]
 fn the_writes_of_a_replaced_primary_are_at_risk_until_they_are_lost() {
     let failover = "timeline: [{at: 2s, do: {sentinel: {failover: classic}}}]\n";
-    let (report, early) = run(&[PAIR, SENTINELS, failover]);
+    let short = "phases: {faults_until: 5s, load_until: 8s}";
+    let (report, early) = run(&[PAIR, SENTINELS, failover, short]);
     assert_eq!(
         (early.lost_writes, early.worst),
         (Some(0), Some(Harm::LostData))

@@ -18,9 +18,12 @@ fn pair() -> ScenarioDraft {
 /// Returns the plan of a valid draft, after comparing it with the plan of the draft's text.
 fn validate_like_text(draft: &ScenarioDraft) -> Plan {
     let plan = draft.validate(PATH).expect("a valid draft");
-    let parsed = parse(&hashed_text(&draft.document), PATH).expect("a valid text");
+    let hashed = parse(&hashed_text(&draft.document), PATH).expect("a valid text");
+    assert_eq!(plan.hash, hashed.hash);
 
-    assert_eq!(plan.hash, parsed.hash);
+    // The hashed text has the former names of fields, which would select the former defaults.
+    let mut parsed = parse(&draft.document.to_string(), PATH).expect("a valid text");
+    parsed.hash = plan.hash;
     assert_eq!(format!("{plan:?}"), format!("{parsed:?}"));
     plan
 }

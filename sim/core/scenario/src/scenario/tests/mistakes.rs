@@ -316,7 +316,7 @@ fn invalid_sentinel_settings_are_rejected() {
         let error = beside_sentinel(json!({}), "/timeline/-", item);
         assert!(error.contains(problem), "{error}");
     }
-    let group = json!({"name": "more", "start": "sentinel/1"});
+    let group = json!({"name": "more", "start": "sentinel/1", "library": "valkey-go"});
     let error = beside_sentinel(json!({}), "/clients/-", group);
     assert!(
         error.contains("the library does not use Sentinel"),
