@@ -198,6 +198,25 @@ fn a_sweep_fails_if_a_known_finding_has_become_more_frequent() {
 }
 
 #[test]
+fn no_choice_of_owners_excuses_a_growth_without_a_finding() {
+    let lab = Lab::empty();
+    lab.write(
+        "scenarios/s.yaml",
+        "name: s\nnodes: [{name: a}]\nclients: [{name: app}]\nphases: {load_until: 6s}\n\
+         timeline: [{at: 1s, do: {pause: {node: a, lasts: 300ms}}}]",
+    );
+    let sweep = "sweep scenarios/s.yaml --seeds 8";
+    text(&lab, "check s --keep --seed 1", 0);
+    text(&lab, &format!("{sweep} --json --out before.json"), 0);
+
+    replace(&lab, "scenarios/s.yaml", "300ms", "3s");
+    for command in ["check".to_owned(), format!("{sweep} --since before.json")] {
+        let report = text(&lab, &format!("{command} --fail-on servers"), 1);
+        assert!(report.contains("The longest outage rose"), "{report}");
+    }
+}
+
+#[test]
 fn a_sweep_that_was_stopped_is_no_baseline() {
     let lab = lab();
     let sweep = "sweep loop.yaml --seeds 2 --no-advice";

@@ -259,7 +259,8 @@ impl<'a> FinishedSweep<'a> {
         }
 
         // A growth has no owner, so `--fail-on` excuses it only together with all findings.
-        if self.fail_on.is_none() || !objections.is_empty() {
+        let are_findings_excused = !report.findings.is_empty() && objections.is_empty();
+        if !are_findings_excused {
             let growths = self.growths.iter();
             objections.extend(growths.filter_map(|growth| Objection::of_change(growth.status)));
         }

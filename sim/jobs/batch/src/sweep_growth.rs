@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use rebound_sim::harm_change::HarmChange;
-use rebound_sim::results::SweepReport;
+use rebound_sim::results::{Harm, SweepReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
@@ -69,6 +69,15 @@ fn seeds_to_try(report: &SweepReport) -> impl Iterator<Item = u64> {
     flagged.chain(end..u64::MAX)
 }
 
+/// Returns whether the mean of a count has grown in these runs too. Most of a skewed harm is in a few
+/// runs, so the others cannot confirm its growth, but they do not refute it either.
+fn has_grown_on_average(change: HarmChange, pairs: &PairedHarm) -> bool {
+    let total: u64 = pairs.0.iter().map(|pair| pair.after.get(change.harm)).sum();
+    let mean = total.checked_div(pairs.0.len() as u64).unwrap_or(0);
+    let growth = HarmChange::of_figures(change.harm, change.before, mean);
+    change.harm != Harm::LongOutage && growth.is_some_and(|growth| growth.is_regression())
+}
+
 /// Compares each run that has the harm of `change` with the stored figure.
 fn weigh(change: HarmChange, earlier: &FindingsOfReport, runs: &[HarmFigures]) -> RowHarmChange {
     let affected = runs.iter().filter(|run| run.get(change.harm) > 0);
@@ -89,7 +98,7 @@ fn weigh(change: HarmChange, earlier: &FindingsOfReport, runs: &[HarmFigures]) -
 
     let status = if moves.is_rise() && grown.exceeds(stored, 1) {
         HarmChangeStatus::Regressed
-    } else if moves.new == seeds {
+    } else if moves.new == seeds || has_grown_on_average(change, &pairs) {
         HarmChangeStatus::Unconfirmed
     } else {
         HarmChangeStatus::Chance

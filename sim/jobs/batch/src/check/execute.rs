@@ -252,7 +252,9 @@ impl RegressionTask {
         }
 
         let mut item = self.entry_item(entry, outcome, found, replay);
-        if is_excused(run, fail_on) {
+        // Harm that has grown without any finding has no owner that `--fail-on` could excuse.
+        let is_unowned_growth = comparison.has_regressed && run.findings.is_empty();
+        if is_excused(run, fail_on) && !is_unowned_growth {
             excuse(&mut item);
         }
         let has_remarks = !comparison.remarks.is_empty();
