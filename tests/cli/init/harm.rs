@@ -51,7 +51,9 @@ fn every_drill_has_the_harm_of_its_saved_run() {
             &lab_with_monitor(),
             &format!("{inputs} --clients 2 --seeds 1"),
         );
-        assert!(worst.contains(&"no-recovery".into()) || worst.contains(&"long-outage".into()));
+        for harm in ["lost-data", "failed-commands"] {
+            assert!(worst.contains(&harm.into()), "{worst:?}");
+        }
     }
 }
 
