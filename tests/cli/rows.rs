@@ -63,7 +63,7 @@ fn the_drill_that_loses_all_data_comes_first_and_is_explained_in_every_format() 
         .find(|case| case.name.contains("quick-restart"))
         .unwrap();
     let text = &case.status.failure_as_ref().text;
-    for part in ["erases all data", "why: ", command] {
+    for part in ["erases all data", "\nwhy ", command] {
         assert!(text.contains(part), "{text}");
     }
 

@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Cause, CheckId, ClientGroupReport, Harm, JudgedExtent, ReadOrWrite, RunReport};
+use crate::scenario::check_config;
 
 /// The harm to the clients in one run, whoever caused it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -67,9 +68,8 @@ impl ClientGroupHarm {
 }
 
 impl RunHarm {
-    /// An outage is long beyond this. A planned failover takes less, even with lost packets, and an
-    /// automatic one that takes more is worth tuning.
-    pub const LONG_OUTAGE: Duration = Duration::secs(5);
+    /// The length beyond which an outage is long.
+    pub const LONG_OUTAGE: Duration = check_config::LONG_OUTAGE;
 
     /// Returns the part of the harm that a report shows. Only the run itself knows the writes at
     /// risk, and all clients that never recovered.

@@ -9,6 +9,10 @@ use super::check_id::CheckId;
 use super::plan::{ClientGroup, Plan};
 use rebound_engine::Duration;
 
+/// An outage is long beyond this. A planned failover takes less, even with lost packets, and an
+/// automatic one that takes more is worth tuning.
+pub(crate) const LONG_OUTAGE: Duration = Duration::secs(5);
+
 /// Generates [`ChecksConfig`] from each check's `CheckId` variant, field and type. A check without a
 /// row fails to compile.
 macro_rules! checks_config {

@@ -3,7 +3,7 @@
 use rebound_engine::{Duration, Time};
 
 use super::LONGEST_RUN;
-use crate::results::RunHarm;
+use crate::scenario::check_config::LONG_OUTAGE;
 use crate::scenario::check_id::CheckId;
 use crate::scenario::format::RunPhasesSection;
 use crate::scenario::plan::{Plan, StepTiming};
@@ -65,7 +65,7 @@ fn longest_check(plan: &Plan) -> Duration {
     let mut limits = vec![
         (CheckId::TwoPrimaries, checks.two_primaries.allowed_for),
         (CheckId::NoPrimary, no_primary),
-        (CheckId::LongOutage, no_primary.max(RunHarm::LONG_OUTAGE)),
+        (CheckId::LongOutage, no_primary.max(LONG_OUTAGE)),
         (CheckId::StuckClient, checks.stuck_client.within),
         (CheckId::LostMessage, checks.lost_message.within),
         (CheckId::StillBlocked, checks.still_blocked.within),
