@@ -105,7 +105,8 @@ fn a_slow_or_dead_resolver_puts_sentinel_into_tilt() {
 fn cluster_clients_reach_a_moved_node_when_its_record_expires() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     let mut scenario = with_sentinel(&json!(moves("b")));
-    (scenario["sentinel"], scenario["cluster"]) = (Value::Null, json!({}));
+    scenario.as_object_mut().unwrap().remove("sentinel");
+    scenario["cluster"] = json!({});
     scenario["nodes"] = json!([{"name": "a"}, {"name": "b"}]);
     scenario["clients"][0]["library"] = json!("valkey-go-cluster");
     scenario["dns"]["delay"] = json!("3s");
@@ -132,7 +133,9 @@ fn failover_finds_its_target_under_the_announced_name() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     let failover = json!({"command": {"node": "a", "run": ["FAILOVER TO b 6379"]}});
     let mut scenario = with_sentinel(&json!([{"at": "1s", "do": failover}]));
-    (scenario["sentinel"], scenario["dns"]) = (Value::Null, Value::Null);
+    for section in ["sentinel", "dns"] {
+        scenario.as_object_mut().unwrap().remove(section);
+    }
     scenario["clients"][0]["library"] = json!("valkey-go-redirect");
     scenario["nodes"][1]["server_config"] = json!({"replica-announce-ip": "replica.example"});
     workspace.write("s.json", &scenario.to_string());

@@ -1,6 +1,7 @@
 //! The outline of a finding's scenario: its settings, and its steps in the order of time.
 
 use rebound_engine::{CompactSort, Duration};
+use rebound_sim::scenario::DEFAULT_SAVE_POINTS;
 use serde_json::Value;
 
 use crate::shrink::{describe_step, list, plain_text};
@@ -33,9 +34,12 @@ pub(super) fn settings(scenario: &Value) -> Vec<String> {
     let mut settings = Vec::new();
     for (owner, place) in shared.into_iter().chain(nodes) {
         let maps = ["config", "server_config"].map(|field| owner[field].as_object());
-        let entries = maps.into_iter().flatten().flatten();
-        settings
-            .extend(entries.map(|(name, value)| format!("{name} {}{place}", plain_text(value))));
+        for (name, value) in maps.into_iter().flatten().flatten() {
+            // Every saved scenario spells this default out.
+            if name != "save" || value != DEFAULT_SAVE_POINTS {
+                settings.push(format!("{name} {}{place}", plain_text(value)));
+            }
+        }
     }
     settings
 }
