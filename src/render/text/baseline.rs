@@ -91,7 +91,7 @@ pub fn describe_status(row: &str, status: HarmChangeStatus, grown: u64, seeds: u
         HarmChangeStatus::Chance => {
             format!("{row} is worse in only {grown} of {seeds}, which may be chance.")
         }
-        HarmChangeStatus::Improved => format!("{row} has improved."),
+        HarmChangeStatus::Improved => format!("{row} has less of one harm."),
     }
 }
 

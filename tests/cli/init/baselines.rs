@@ -88,7 +88,7 @@ fn an_outage_that_fails_no_drill_is_said_to_pass_but_may_not_grow() {
     record(&lab, "--drill crash");
     detect_after(&lab, 3);
     let text = drill(&lab, &format!("--drill crash {KNOWN}"), 0);
-    assert!(text.contains("crash has improved"), "{text}");
+    assert!(text.contains("crash has less of one harm"), "{text}");
 }
 
 #[test]
