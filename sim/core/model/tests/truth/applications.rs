@@ -11,6 +11,17 @@ use crate::truth::sentences::Sentence;
 
 pub const SENTENCES: &[Sentence] = &[
     (
+        &[CheckId::NotJudged],
+        r"The model of \S+ lacks the defect that this scenario shows on real servers\. (?P<why>.+) Run the scenario with --server PATH\.",
+        |c| {
+            let mut expectations = c.seen.plan.written["expect"].as_array()?.iter();
+            Some(expectations.any(|entry| {
+                let reason = entry["reason"].as_str().unwrap_or_default();
+                entry["servers"].is_array() && reason.replace('`', "") == c.text("why")
+            }))
+        },
+    ),
+    (
         &[CheckId::LongOutage],
         r"The client's (?:reads|writes) went unserved for {d}; {m} is allowed\.",
         |c| {
