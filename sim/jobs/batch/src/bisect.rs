@@ -125,7 +125,7 @@ pub struct BisectedVersion {
     pub inconclusive: u64,
     /// If no run has the finding: the clear changes of harm, compared with an affected version.
     pub harm_changes: Vec<HarmChange>,
-    /// The one of those that is as bad as the finding or worse. Null if there is none.
+    /// The regression in `harm_changes` that is at least as severe as the finding's harm, or null.
     pub replaced_by: Option<HarmChange>,
     /// The command that repeats the runs.
     pub command: String,
@@ -277,8 +277,10 @@ pub struct BisectedRuleEffect {
 pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
     let (finding, start) = find_first(options, &pool)?;
-    let harm =
-        (finding.as_ref()).map_or(Harm::Unnoticed, |it| it.signature.check.description().harm);
+    let harm = match &finding {
+        Some(finding) => finding.signature.check.description().harm,
+        None => Harm::Unnoticed,
+    };
     let under = BisectedVersion::new(options, options.version, &start, &start, harm);
 
     let mut report = BisectReport {

@@ -217,8 +217,11 @@ fn report_command(
     let (client, number, _) = acknowledged.command;
     let plan = &provenance.state.plan;
     let recording = plan.visit.as_ref();
-    let emptied_by = provenance.state.transactions.emptied_by(client, number);
-    let emptied_by = emptied_by.filter(|_| provenance.was_never_stored());
+    let emptied_by = if provenance.was_never_stored() {
+        provenance.state.transactions.emptied_by(client, number)
+    } else {
+        None
+    };
     let cause = match recording.and_then(|recording| recording.is_confirmed_by_wait(client, number))
     {
         Some(true) => Cause::ConfirmedByWait,

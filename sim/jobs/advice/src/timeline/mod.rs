@@ -90,7 +90,7 @@ fn stops_node(step: &StepSpec) -> bool {
 
 /// Returns the time of a step that has `at` and no further delay.
 fn fixed_time(step: &StepSpec) -> Option<Duration> {
-    step.at.filter(|_| step.after.is_none())
+    if step.after.is_some() { None } else { step.at }
 }
 
 fn is_classic_failover(step: &StepSpec) -> bool {

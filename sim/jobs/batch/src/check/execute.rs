@@ -191,11 +191,12 @@ impl RegressionTask {
         };
 
         let scheduled = self.run_twice(seed, Some(schedule))?;
+        let has_seed_regressed =
+            || baseline.is_some_and(|baseline| baseline.compare_seed(&deciding.run).has_regressed);
         match judge(&scheduled) {
             CheckOutcome::Failed => deciding.failed_schedule = Some(scheduled),
             // A schedule leaves out most faults, so it must not hide what the seed has gained.
-            CheckOutcome::Drifted
-                if baseline.is_some_and(|it| it.compare_seed(&deciding.run).has_regressed) => {}
+            CheckOutcome::Drifted if has_seed_regressed() => {}
             CheckOutcome::Drifted | CheckOutcome::Passed | CheckOutcome::NotJudged => {
                 deciding.run = scheduled;
                 deciding.is_by_schedule = true;

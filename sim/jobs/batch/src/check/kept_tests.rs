@@ -103,9 +103,11 @@ impl KeptTestResult {
             return Some(WorseFailure::new(failure));
         }
 
-        let message = failure
-            .assertion()
-            .filter(|_| !self.assertions.is_empty())?;
+        if self.assertions.is_empty() {
+            return None;
+        }
+
+        let message = failure.assertion()?;
         let known = self.assertions.iter();
         let same: Vec<&String> = known
             .filter(|known| is_same_assertion(known, message))

@@ -133,8 +133,8 @@ impl TaskSelection {
             let mut named = subject.scenarios.iter();
             let is_selected = subject.scenarios.is_empty()
                 || named.any(|scenario| entry.has_scenario(folder, scenario));
-            let is_running =
-                entry.applies_to(subject) || self.pinned.iter().any(|it| it.entry == index);
+            let is_pinned = self.pinned.iter().any(|pinned| pinned.entry == index);
+            let is_running = is_pinned || entry.applies_to(subject);
             if !is_selected || is_running {
                 continue;
             }

@@ -21,7 +21,11 @@ pub(super) fn phases_around_recovery(plan: &Plan) -> Option<RunPhasesSection> {
 
     let limits = &plan.limits;
     let has_actions = plan.actions().next().is_some();
-    let detection = plan.detection_time().filter(|_| has_actions);
+    let detection = if has_actions {
+        plan.detection_time()
+    } else {
+        None
+    };
     let failover = detection.map_or(Duration::ZERO, |time| time + MARGIN);
 
     let mut settle_within = limits.deadline.since(limits.load_until);

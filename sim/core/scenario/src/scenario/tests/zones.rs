@@ -46,7 +46,7 @@ fn entries_of_nodes_change_generated_nodes_or_add_others() {
     let changed = &plan.nodes[3];
     assert_eq!((&*changed.name, changed.config.hz), ("shard-1-1", 50));
     assert_eq!(changed.replica_of, Some(NodeId(2)));
-    let zone = |node| zone_of(&plan, NodeId(node)).map(|it| plan.zones.name(it));
+    let zone = |node| zone_of(&plan, NodeId(node)).map(|zone| plan.zones.name(zone));
     assert_eq!([2, 3, 6].map(zone), ["west", "east", "north"].map(Some));
     let overridden = plan.with_overrides(&["shard-2-0:hz=20".parse().expect("valid")]);
     assert_eq!(overridden.expect("valid").nodes[4].config.hz, 20);

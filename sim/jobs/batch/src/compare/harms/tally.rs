@@ -73,8 +73,10 @@ impl HarmTally {
         }
 
         let figures_of = |report: &RunReport| {
-            let harm = report.harm.as_ref().filter(|_| is_conclusive(report));
-            harm.map(HarmFigures::of)
+            if !is_conclusive(report) {
+                return None;
+            }
+            report.harm.as_ref().map(HarmFigures::of)
         };
         if let Some((before, after)) = figures_of(&baseline.0).zip(figures_of(&run.0)) {
             self.figures.add(&FigurePair::of_seed(before, after));
@@ -249,10 +251,10 @@ impl PairedFindingTally {
     fn report(&self, check: &str, growths: &[HarmChange]) -> FindingChange {
         let trend = self.trend();
         let is_gain = trend <= FindingTrend::PerhapsGone;
-        let harm = CheckId::named(check).map(|check| check.description().harm);
-        let replaced_by = harm
-            .filter(|_| is_gain)
-            .and_then(|harm| replacement(growths, harm));
+        let replaced_by = match CheckId::named(check) {
+            Some(check) if is_gain => replacement(growths, check.description().harm),
+            Some(_) | None => None,
+        };
 
         FindingChange {
             check: check.to_owned(),
