@@ -7,13 +7,14 @@ After a stop, it does what the page says next. `Deployment.verify` then judges e
 import shutil
 import signal
 import subprocess
+import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal
 
 from manual_clients import HandOverRelay
-from manual_deployment import Deployment, info, require, restart, start
+from manual_deployment import NAME, Deployment, info, require, restart, start
 from manual_fitness import Rule
 from manual_page import ROOT, Procedures
 from manual_reader import Reader, StopError, backup_of, has_version
@@ -21,6 +22,7 @@ from plain_servers import HOST, PlainProcess, wait_until
 
 PASSWORD = "secret"
 PREPARE = "Prepare a planned failover"
+RESTORE = "Restore a backup"
 
 
 class UnsupportedError(Exception):
@@ -66,6 +68,21 @@ class Trial:
         if not has_version(server, version):
             raise UnsupportedError
 
+    @property
+    def can_coordinate(self) -> bool:
+        """Returns whether the Sentinels have `COORDINATED`, whatever the servers' version."""
+        return has_version(self.deployment.sentinels[0], r"9\.|\d\d")
+
+    def needs_coordination(self) -> None:
+        if not self.can_coordinate:
+            raise UnsupportedError
+
+    def restorer(self, primary: PlainProcess, snapshot: Path) -> Reader:
+        """Returns a reader who is about to restore the snapshot."""
+        reader = self.reader(primary, primary)
+        reader.snapshot = snapshot
+        return reader
+
 
 CaseFunction = Callable[[Trial], None]
 CASES: list[tuple[str, CaseFunction]] = []
@@ -101,7 +118,7 @@ def correct(server: PlainProcess, line: str) -> None:
 @case("Save the data")
 def primary_is_down(trial: Trial) -> None:
     deployment = trial.deployment
-    primary, replica = deployment.start_replication(2, {"node": ["appendonly no"]})
+    primary, replica = deployment.start_replication(2, {"node": ["appendonly no", "save 3600 1"]})
     deployment.fill(primary)
     deployment.wait_for_replicas(primary)
     primary.kill()
@@ -112,7 +129,7 @@ def primary_is_down(trial: Trial) -> None:
         snapshot.unlink()
     start(primary)
     wait_until(lambda: deployment.writer.count_missing(replica))
-    deployment.restore(backup_of(replica) / "latest.rdb")
+    trial.restorer(primary, backup_of(replica) / "latest.rdb").follow(RESTORE)
 
 
 @case("Save the data")
@@ -126,7 +143,83 @@ def only_the_disk_has_the_keys(trial: Trial) -> None:
     require(deployment.writer.count_missing(server), "the server did not ignore its snapshot")
 
     trial.reader(server, server).follow(trial.title)
-    deployment.restore(backup_of(server) / "before/0.rdb")
+    trial.restorer(server, backup_of(server) / "before/0.rdb").follow(RESTORE)
+    deployment.add_replica(server.port)
+
+
+def save_and_erase(trial: Trial, primary: PlainProcess) -> Reader:
+    """Erases the data after a backup, and returns a reader who is about to restore that."""
+    trial.reader(primary, primary).follow("Save the data")
+    primary.ask("FLUSHALL")
+    return trial.restorer(primary, backup_of(primary) / "latest.rdb")
+
+
+@case(RESTORE)
+def sync_outlasts_the_sentinels_patience(trial: Trial) -> None:
+    trial.deployment.password = PASSWORD
+    settings = {"node": [f"requirepass {PASSWORD}", f"masterauth {PASSWORD}"]}
+    primary, _ = trial.deployment.start_sentinels(2, settings)
+    reader = save_and_erase(trial, primary)
+
+    def delay_sync() -> None:
+        if reader.source:
+            reader.source.ask("CONFIG SET repl-diskless-sync-delay 45")
+
+    reader.accidents["INFO keyspace"] = delay_sync
+    reader.follow(RESTORE)
+    require(trial.deployment.primaries() == [primary], "the Sentinels have failed over")
+
+
+@case(RESTORE)
+def restored_primary_crashes(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, _ = deployment.start_replication(2, {"node": ["appendfsync always"]})
+    save_and_erase(trial, primary).follow(RESTORE)
+    primary.kill()
+    start(primary)
+
+
+@case(RESTORE)
+def shard_is_erased(trial: Trial) -> None:
+    primary = trial.deployment.start_cluster([])
+    trial.deployment.join(primary, [])
+    save_and_erase(trial, primary).follow(RESTORE)
+
+
+@case(RESTORE)
+def import_omits_a_key(trial: Trial) -> None:
+    primary = trial.deployment.start_cluster([])
+    trial.deployment.join(primary, [])
+    primary.ask(r'SET "{b}\x00" 1')
+    reader = save_and_erase(trial, primary)
+    trial.stops(reader, "Restore a backup, step 10")
+    reader.follow(RESTORE, first_step=11)
+
+
+@case("Move the data to volumes")
+def a_client_still_writes(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, replica = deployment.start_replication(2, {"node": ["appendonly no"]})
+    deployment.writer.start()
+    reader = trial.reader(primary, replica)
+    reader.accidents["Save the data"] = lambda: deployment.fill(primary)
+    trial.stops(reader, "Take a final backup, step 3")
+    trial.succeeds(primary, replica)
+
+
+@case("Move the data to volumes")
+def sentinels_are_replaced_too(trial: Trial) -> None:
+    primary, replica = trial.deployment.start_sentinels(2, {"node": ["appendonly no"]})
+    trial.deployment.writer.start()
+    trial.succeeds(primary, replica)
+
+
+@case("Move the data to volumes")
+def nodes_lose_their_identities(trial: Trial) -> None:
+    primary = trial.deployment.start_cluster(["appendonly no"])
+    replica = trial.deployment.join(primary, ["appendonly no"])
+    trial.deployment.writer.start()
+    trial.succeeds(primary, replica)
 
 
 @case("Fail over without Sentinel")
@@ -152,7 +245,7 @@ def sentinels_watch(trial: Trial) -> None:
     primary, target = trial.deployment.start_sentinels(2)
     trial.deployment.writer.start()
     trial.stops(trial.reader(primary, target), "__sentinel__")
-    if has_version(primary, r"9\.|\d\d"):
+    if trial.can_coordinate:
         trial.reader(primary, target).follow("Fail over with Sentinel")
 
 
@@ -272,22 +365,81 @@ def target_freezes(trial: Trial) -> None:
     trial.succeeds(primary, target)
 
 
+def announce_port(trial: Trial, primary: PlainProcess, replica: PlainProcess, port: int) -> None:
+    """Makes the primary list the replica with that port."""
+    trial.deployment.announced_ports[replica] = port
+    replica.ask(f"CONFIG SET replica-announce-port {port}")
+    replica.ask("CLIENT KILL TYPE master")
+    wait_until(lambda: f"port={port},state=online" in primary.ask("INFO replication"))
+
+
+@case("Fail over without Sentinel")
+def target_is_unreachable(trial: Trial) -> None:
+    primary, target = trial.deployment.start_replication(2)
+    trial.deployment.writer.start()
+
+    # Nothing listens on the first port, and the wrong server on the second.
+    for port in (target.bus_port, primary.port):
+        announce_port(trial, primary, target, port)
+        trial.stops(trial.reader(primary, target), f"{PREPARE}, step 2")
+    announce_port(trial, primary, target, target.port)
+    trial.succeeds(primary, target)
+
+
+@case("Fail over without Sentinel")
+def target_becomes_unreachable(trial: Trial) -> None:
+    primary, target = trial.deployment.start_replication(2)
+    trial.deployment.writer.start()
+    times = []
+
+    def break_route() -> None:
+        announce_port(trial, primary, target, target.bus_port)
+        times.append(time.monotonic())
+
+    reader = trial.reader(primary, target)
+    reader.accidents[PREPARE] = break_route
+    trial.stops(reader, "Fail over without Sentinel, step 3")
+    blocked = time.monotonic() - times[0]
+    require(blocked < 30, f"the reader has waited for {blocked:.0f} s while writes were blocked")
+    reader.follow("Abort a stalled failover")
+
+
+@case("Fail over with Sentinel")
+def sentinels_lack_a_permission(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, replica = deployment.start_sentinels(2)
+    trial.needs_coordination()
+    deployment.sentinel_user = "watcher"
+    for server in deployment.servers:
+        server.ask(f"ACL SETUSER watcher on >{PASSWORD} allchannels +@all -failover")
+        server.ask("CONFIG REWRITE")
+    for sentinel in deployment.sentinels:
+        sentinel.ask(f"SENTINEL SET {NAME} auth-user watcher auth-pass {PASSWORD}")
+    deployment.writer.start()
+
+    trial.stops(trial.reader(primary, replica), "each reply is `OK`")
+    for server in deployment.servers:
+        server.ask("ACL SETUSER watcher +failover")
+        server.ask("CONFIG REWRITE")
+    trial.succeeds(primary, replica)
+
+
 @case("Fail over with Sentinel")
 def healthy_sentinels(trial: Trial) -> None:
     # These differences do no harm.
     settings = {"node-1": ["save 3600 1", "replica-priority 10"], "node-2": ["replica-priority 0"]}
     primary, replica, _ = trial.deployment.start_sentinels(3, settings)
     trial.deployment.writer.start()
-    if has_version(primary, r"9\.|\d\d"):
+    if trial.can_coordinate:
         trial.succeeds(primary, replica)
     else:
-        trial.stops(trial.reader(primary, replica), "Fail over with Sentinel, step 2")
+        trial.stops(trial.reader(primary, replica), "Fail over with Sentinel, step 3")
 
 
 @case("Fail over with Sentinel")
 def primary_has_priority_zero(trial: Trial) -> None:
     primary, target = trial.deployment.start_sentinels(2, {"node-0": ["replica-priority 0"]})
-    trial.needs_valkey(primary, r"9\.|\d\d")
+    trial.needs_coordination()
     trial.deployment.writer.start()
     trial.stops(trial.reader(primary, target), "unfit by replica-priority")
     correct(primary, "replica-priority 100")
@@ -302,7 +454,7 @@ def primary_lacks_the_password(trial: Trial) -> None:
     trial.deployment.writer.start()
     trial.stops(trial.reader(primary, replica), "unfit by masterauth")
     correct(primary, f"masterauth {PASSWORD}")
-    if has_version(primary, r"9\.|\d\d"):
+    if trial.can_coordinate:
         trial.succeeds(primary, replica)
 
 
@@ -310,7 +462,7 @@ def primary_lacks_the_password(trial: Trial) -> None:
 def leader_restarts(trial: Trial) -> None:
     deployment = trial.deployment
     primary, replica = deployment.start_sentinels(2)
-    trial.needs_valkey(primary, r"9\.|\d\d")
+    trial.needs_coordination()
     deployment.writer.start()
 
     def restart_leader() -> None:
@@ -327,7 +479,7 @@ def leader_restarts(trial: Trial) -> None:
 def promoted_target_dies(trial: Trial) -> None:
     deployment = trial.deployment
     primary, replica = deployment.start_sentinels(2)
-    trial.needs_valkey(primary, r"9\.|\d\d")
+    trial.needs_coordination()
 
     def kill_target() -> None:
         wait_until(lambda: info(replica, "role") == "master")
@@ -336,7 +488,7 @@ def promoted_target_dies(trial: Trial) -> None:
     # There is no writer, because a crash may always lose the last writes of a primary.
     reader = trial.reader(primary, replica)
     reader.accidents["SENTINEL FAILOVER"] = kill_target
-    trial.stops(reader, "Fail over with Sentinel, step 3")
+    trial.stops(reader, "Fail over with Sentinel, step 4")
     primary.ask("REPLICAOF NO ONE")
     primary.ask("CLIENT UNPAUSE")
     write_setting(primary, "replicaof no one")
@@ -459,10 +611,7 @@ def stall_hand_over(trial: Trial, drops: Literal["request", "reply"]) -> list[Pl
     servers = deployment.start_replication(3, {"node": ["repl-timeout 600", "appendfsync always"]})
     primary, target, _ = servers
     relay = HandOverRelay(target.port, drops, deployment.cleanup)
-    deployment.announced_ports[target] = relay.port
-    target.ask(f"CONFIG SET replica-announce-port {relay.port}")
-    target.ask("CLIENT KILL TYPE master")
-    wait_until(lambda: f"port={relay.port},state=online" in primary.ask("INFO replication"))
+    announce_port(trial, primary, target, relay.port)
 
     deployment.writer.start()
     primary.ask(f"FAILOVER TO {HOST} {relay.port} TIMEOUT 60000")
@@ -557,6 +706,40 @@ def replica_follows_a_replica(trial: Trial) -> None:
 
 
 @case("Reconnect a replica")
+def former_primary_still_gets_writes(trial: Trial) -> None:
+    deployment = trial.deployment
+    former, primary = deployment.start_replication(2)
+    deployment.wait_for_replicas(former)
+    primary.ask("REPLICAOF NO ONE")
+    primary.ask("CONFIG REWRITE")
+    for server in (former, primary, primary):
+        deployment.fill(server)
+
+    deployment.writer.start()
+    trial.succeeds(primary, former)
+    deployment.writer.stop()
+    deployment.settle_with_backup(primary, backup_of(former) / "latest.rdb")
+
+
+@case("Reconnect a replica")
+def no_sentinel_knows_the_replica(trial: Trial) -> None:
+    primary, _ = trial.deployment.start_sentinels(2)
+    replica = trial.deployment.add_replica(primary.bus_port)
+    trial.deployment.writer.start()
+    trial.succeeds(primary, replica)
+
+
+@case("Reconnect a replica")
+def replica_is_in_another_shard(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary = deployment.start_cluster([])
+    replica = deployment.join(deployment.other_shards[0], [])
+    wait_until(lambda: info(replica, "master_link_status") == "up")
+    deployment.writer.start()
+    trial.succeeds(primary, replica)
+
+
+@case("Reconnect a replica")
 def servers_share_a_directory(trial: Trial) -> None:
     deployment = trial.deployment
     directory = deployment.folder / "data"
@@ -588,6 +771,12 @@ def former_primary_lacks_the_password(trial: Trial) -> None:
     trial.succeeds(primary, former)
 
 
+def restore_from_replica(trial: Trial, primary: PlainProcess, replica: PlainProcess) -> None:
+    """Restores the backup of a replica that cannot connect yet, and then reconnects it."""
+    trial.restorer(primary, backup_of(replica) / "latest.rdb").follow(RESTORE, last_step=13)
+    trial.reader(primary, replica).follow("Reconnect a replica", first_step=8)
+
+
 @case("Reconnect a replica")
 def primary_has_restarted_empty(trial: Trial) -> None:
     deployment = trial.deployment
@@ -599,7 +788,7 @@ def primary_has_restarted_empty(trial: Trial) -> None:
     primary.configure({}, [f"requirepass {PASSWORD}"])
     start(primary)
     trial.stops(trial.reader(primary, replica), "more keys")
-    deployment.restore(backup_of(replica) / "latest.rdb")
+    restore_from_replica(trial, primary, replica)
 
 
 @case("Reconnect a replica")
@@ -616,7 +805,7 @@ def empty_primary_has_refilled(trial: Trial) -> None:
         primary.ask(f"SET new:{number} value")
 
     trial.stops(trial.reader(primary, replica), "uptime_in_seconds")
-    deployment.restore(backup_of(replica) / "latest.rdb")
+    restore_from_replica(trial, primary, replica)
 
 
 @case("Reconnect a replica")

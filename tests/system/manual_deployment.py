@@ -10,6 +10,7 @@ from manual_fitness import Mode
 from plain_servers import HOST, Case, PlainProcess, wait_until
 
 NAME = "shop"
+DOWN_AFTER_MILLISECONDS = 5000
 SERVER_SETTINGS = ["logfile log", "appendonly yes", "repl-diskless-sync-delay 0", 'save ""']
 
 
@@ -44,14 +45,16 @@ def require(condition: object, complaint: str) -> None:
 class Deployment:
     """One primary and its replicas, with any Sentinels or other shards."""
 
-    def __init__(self, binary: Path, folder: Path, cleanup: ExitStack) -> None:
-        self.binary, self.folder, self.cleanup = binary, folder, cleanup
+    def __init__(self, binaries: dict[str, Path], folder: Path, cleanup: ExitStack) -> None:
+        """`binaries` has the program of a `node` and that of a `sentinel`."""
+        self.binaries, self.folder, self.cleanup = binaries, folder, cleanup
         self.servers: list[PlainProcess] = []
         self.sentinels: list[PlainProcess] = []
         self.other_shards: list[PlainProcess] = []
         # The port of a relay, for a server that the others reach through one.
         self.announced_ports: dict[PlainProcess, int] = {}
         self.password = ""
+        self.sentinel_user = "default"
         self.writer = Writer(self.servers)
         self.process_count = 0
         cleanup.callback(self.writer.stop)
@@ -67,7 +70,7 @@ class Deployment:
         """Returns a new node or Sentinel, whose name has the number of earlier processes."""
         folder = self.folder / f"{kind}-{self.process_count}"
         self.process_count += 1
-        return PlainProcess(self.binary, folder, self.cleanup)
+        return PlainProcess(self.binaries[kind], folder, self.cleanup)
 
     def port_of(self, server: PlainProcess) -> int:
         """Returns the port by which the other nodes know the server."""
@@ -97,23 +100,40 @@ class Deployment:
         start(copy)
         return copy
 
-    def load_snapshot(self, snapshot: Path) -> PlainProcess:
+    def load_snapshot(self, snapshot: Path, password: str = "") -> PlainProcess:
         """Starts a separate server on a copy of the snapshot."""
         server = self.create("node")
-        server.configure({}, ["logfile log", "repl-diskless-sync-delay 0"])
+        server.configure({}, ["logfile log", "repl-diskless-sync-delay 0", f'requirepass "{password}"'])
         shutil.copy(snapshot, server.folder / "dump.rdb")
         start(server)
         return server
 
-    def restore(self, snapshot: Path) -> None:
-        """Replaces all servers by a new primary with the snapshot, and its replica."""
-        for server in self.servers:
-            server.kill()
-        primary = self.load_snapshot(snapshot)
+    def add_replica(self, port: int) -> PlainProcess:
+        """Starts a further server, as a replica of whatever has that port."""
         replica = self.create("node")
-        replica.configure({}, ["logfile log", f"replicaof {HOST} {primary.port}"])
+        replica.configure({}, [*SERVER_SETTINGS, f"replicaof {HOST} {port}"])
         start(replica)
-        self.servers[:] = [primary, replica]
+        self.servers.append(replica)
+        return replica
+
+    def recreate(self) -> PlainProcess:
+        """Replaces all processes by new ones with an AOF and no keys, and returns the primary."""
+        mode, count, acknowledged = self.mode, len(self.servers), list(self.writer.acknowledged)
+        for processes in (self.servers, self.sentinels, self.other_shards):
+            for process in processes:
+                process.kill()
+                shutil.rmtree(process.folder)
+            processes.clear()
+
+        if mode == "cluster":
+            self.join(self.start_cluster([]), [])
+        elif mode == "sentinel":
+            self.start_sentinels(count)
+        else:
+            self.start_replication(count)
+        self.servers[0].ask("FLUSHALL")
+        self.writer.acknowledged[:] = acknowledged
+        return self.servers[0]
 
     def settle_with_backup(self, primary: PlainProcess, snapshot: Path) -> None:
         """Accepts the loss of some writes, of which the page warns, if the snapshot has them."""
@@ -129,7 +149,7 @@ class Deployment:
         settings = [
             "logfile log",
             f"sentinel monitor {NAME} {HOST} {primary.port} 2",
-            f"sentinel down-after-milliseconds {NAME} 5000",
+            f"sentinel down-after-milliseconds {NAME} {DOWN_AFTER_MILLISECONDS}",
             f"sentinel failover-timeout {NAME} 15000",
         ]
         if self.password:

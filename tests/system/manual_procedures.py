@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Follows each procedure of docs/procedures.md as printed, on plain servers in real time.
 
-    tests/system/manual_procedures.py SERVER [--tools FOLDER] [--only REGEX] [--page FILE]
+    tests/system/manual_procedures.py SERVER [--sentinel SERVER] [--tools FOLDER] [--only REGEX]
 
 It needs valkey-cli and valkey-check-rdb, by default in the server's folder. Each case ends with a
 restart of the primary and another failover. The test fails if a case loses an acknowledged write or
@@ -32,6 +32,7 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("server", type=Path)
+    add("--sentinel", type=Path, help="the program of the Sentinels, if not SERVER")
     add("--tools", type=Path, help="the folder of valkey-cli")
     add("--only", default="", metavar="REGEX", help="select by 'PROCEDURE: case'")
     add("--page", type=Path, default=PAGE, help="follow another text")
@@ -44,11 +45,12 @@ def run_case(options: argparse.Namespace, case: tuple[str, CaseFunction]) -> tup
     title, function = case
     server = options.server.absolute()
     tools = (options.tools or server.parent).absolute()
+    binaries = {"node": server, "sentinel": (options.sentinel or server).absolute()}
     outcome, details = "ok", ""
 
     with ExitStack() as cleanup:
         temporary = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
-        deployment = Deployment(server, Path(cleanup.enter_context(temporary)), cleanup)
+        deployment = Deployment(binaries, Path(cleanup.enter_context(temporary)), cleanup)
         rules = read_rules(options.page.read_text())
         trial = Trial(title, read_procedures(options.page), rules, tools, deployment)
         try:

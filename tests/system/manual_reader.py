@@ -7,6 +7,7 @@ import itertools
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import time
 from collections.abc import Callable
@@ -14,7 +15,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import manual_deployment
-from manual_deployment import NAME, Deployment, info, is_running
+from manual_deployment import DOWN_AFTER_MILLISECONDS, NAME, Deployment, info, is_running
 from manual_fitness import Rule, Settings, find_unfit
 from manual_page import Procedures, Step, code_spans
 from plain_servers import HOST, PlainProcess
@@ -25,6 +26,8 @@ WAIT_SECONDS = 60
 STEP_SECONDS = 0.5
 # The place of a step that follows the one before it on each server, before the next server's turn.
 SAME_TURN = "Its host, before the next server saves"
+# The wait of a step, and its own limit in seconds if it has one.
+WAIT = re.compile(r"Wait (?:up to (\d+) s )?until (.*)")
 # The settings that `CONFIG GET` does not show.
 LISTINGS = {"user": "ACL LIST", "loadmodule": "MODULE LIST"}
 
@@ -39,7 +42,7 @@ class CommandError(StopError):
 
 def contains(reply: str, text: str) -> bool:
     """Returns whether the reply has the text, and not merely a longer word or number."""
-    if text.startswith("flags "):
+    if text.startswith(("flags ", "role-reported ")):
         # valkey-cli prints a field's name and its value on two lines.
         return text.replace(" ", "\n") + "\n" in reply
     return re.search(rf"(?<![a-zA-Z0-9]){re.escape(text)}(?![a-zA-Z0-9])", reply) is not None
@@ -56,9 +59,10 @@ def setting(server: PlainProcess, name: str) -> str:
     return values[-1] if values else ""
 
 
-def backup_of(server: PlainProcess) -> Path:
-    """Returns the folder that the page calls `<backup>`."""
-    return server.folder.with_suffix(".backup")
+def backup_of(server: PlainProcess, *, is_new: bool = False) -> Path:
+    """Returns the latest folder that the page calls `<backup>`, or else the name of the next."""
+    count = len(list(server.folder.parent.glob(f"{server.folder.name}.backup-*")))
+    return server.folder.with_suffix(f".backup-{count + is_new}")
 
 
 def has_version(server: PlainProcess, pattern: str) -> bool:
@@ -81,11 +85,14 @@ class Reader:
     notes: dict[str, str] = field(default_factory=dict)
     # What happens to the deployment right after the command or the procedure that a key begins.
     accidents: dict[str, Callable[[], object]] = field(default_factory=dict)
+    # The file to restore, and the server that serves it.
+    snapshot: Path | None = None
+    source: PlainProcess | None = None
 
-    def follow(self, title: str, first_step: int = 1) -> None:
+    def follow(self, title: str, first_step: int = 1, last_step: int | None = None) -> None:
         """Carries out a procedure. Raises StopError, with the step, if the page says to stop."""
         steps = self.procedures[title]
-        for step in steps[first_step - 1 :]:
+        for step in steps[first_step - 1 : last_step]:
             later = steps[step.number : step.number + 1]
             together = [step, *(own for own in later if own.where == SAME_TURN)]
             try:
@@ -102,7 +109,9 @@ class Reader:
         if called := first.called_procedure:
             self.followed_steps.update(names)
             is_new = first.action.endswith(", with the new primary")
-            (self._with_new_primary() if is_new else self).follow(called)
+            later = re.search(r", from step (\d+)$", first.action)
+            reader = self._with_new_primary() if is_new else self
+            reader.follow(called, int(later[1]) if later else 1)
             return
 
         processes = self._select(first.where)
@@ -115,19 +124,22 @@ class Reader:
             self._compare_servers(processes, first.action)
         elif first.result == "Stop if one differs from the running value.":
             self._compare_files(processes)
+        elif first.result == "Stop unless each replica answers with its own `run_id`.":
+            self._reach_replicas(first.action)
         else:
             for process, step in itertools.product(processes, together):
                 self._take_on(process, step)
 
     def _take_on(self, process: PlainProcess, step: Step) -> None:
-        if step.result.endswith(", as read just before."):
-            self.notes["master_repl_offset"] = info(self.primary, "master_repl_offset")
-
         # A step that waits for its own reply repeats its command.
         is_poll = re.match(r"Wait until (it has|`\w+` has reached)", step.result)
         reply = "" if is_poll else self._act(process, step.action)
         for sentence in filter(None, re.split(r"(?<=\.) ", step.result)):
-            if sentence.startswith("Wait until "):
+            if sentence.endswith(", as read just before."):
+                reader = self._with_new_primary() if process is self.primary else self
+                self.notes["master_repl_offset"] = info(reader.primary, "master_repl_offset")
+
+            if WAIT.match(sentence):
                 reply = self._wait(process, step.action, sentence)
             else:
                 self._judge(sentence, reply)
@@ -159,6 +171,18 @@ class Reader:
             if unsaved := [name for name in running if running[name] != saved[name]]:
                 raise StopError(f"a restart would change {', '.join(unsaved)}.")
 
+    def _reach_replicas(self, action: str) -> None:
+        """Asks each replica at the address that the primary lists."""
+        listing = self._run(self.primary, "INFO replication")
+        found = set()
+        for host, port in re.findall(r"ip=(.+?),port=(\d+)", listing):
+            filled = action.replace("<replica-ip>", host).replace("<replica-port>", port)
+            found.add(manual_deployment.field(self._act(self.primary, filled), "run_id"))
+
+        replicas = self._select("Each replica")
+        if found != {info(replica, "run_id") for replica in replicas}:
+            raise StopError("another server answers at the address of a replica.")
+
     def _suffer_accidents(self, after: str) -> None:
         for beginning in [key for key in self.accidents if after.startswith(key)]:
             self.accidents.pop(beginning)()
@@ -182,24 +206,30 @@ class Reader:
         if where == "The replica, on Valkey 9.1 with an AOF":
             has_aof = info(target, "aof_enabled") == "1"
             return only_if(has_aof and has_version(target, r"9\.1\."), target)
+        if where.endswith(", in a cluster"):
+            return self._select(where.removesuffix(", in a cluster")) if is_cluster else []
+        if where.endswith(", outside a cluster"):
+            return [] if is_cluster else self._select(where.removesuffix(", outside a cluster"))
+        if where == "The source":
+            return [self._require_source()]
         if where == "The new primary":
             return [self._with_new_primary().primary]
         return {
             "The primary": [primary],
-            "The primary, in a cluster": only_if(is_cluster, primary),
+            "The primary's host": [primary],
+            # These places have no server, and their actions need none.
+            "The applications": [primary],
+            "The spare host": [primary],
+            "Your platform": [primary],
             "The old primary": [primary],
             "The target": [target],
             "The target's host": [target],
             "The target, if it runs": only_if(is_running(target), target),
             "The target, if it is down": only_if(not is_running(target), target),
             "The replica": [target],
-            "The replica, without Sentinel or a cluster": only_if(
-                not sentinels and not is_cluster, target
-            ),
             "The replica, if the primary has a password": only_if(deployment.password, target),
             "Each replica": replicas,
             "Each server": servers,
-            "Each server, in a cluster": only_if(is_cluster, *servers),
             "Each server's host that you can reach": servers,
             "Each server but the target": [server for server in servers if server is not target],
             "Each server that runs": running,
@@ -211,6 +241,11 @@ class Reader:
             "Each Sentinel": sentinels,
             "Each Sentinel, one at a time": sentinels,
         }[where]
+
+    def _require_source(self) -> PlainProcess:
+        if not self.source:
+            raise ValueError("no step has started the source")
+        return self.source
 
     def _fill_in(self, process: PlainProcess, text: str) -> str:
         deployment = self.deployment
@@ -226,20 +261,39 @@ class Reader:
             "dir": setting(process, "dir") or process.folder,
             "dbfilename": setting(process, "dbfilename") or "dump.rdb",
             "logfile": process.folder / "log",
-            "backup": backup_of(process),
+            "backup": backup_of(process, is_new=text.startswith("mkdir ")),
+            "snapshot": self.snapshot,
+            "source-host": HOST,
+            "source-port": self.source and self.source.port,
+            "sentinel-user": deployment.sentinel_user,
+            "usual-down-after": DOWN_AFTER_MILLISECONDS,
         }
+        if "<primary-id>" in text:
+            values["primary-id"] = self.primary.ask("CLUSTER MYID")
         return re.sub(r"<([a-z-]+)>", lambda name: str(values[name[1]]), text)
 
     def _act(self, process: PlainProcess, action: str) -> str:
         if action == "Start it.":
             manual_deployment.start(process)
+        elif action == "Stop them.":
+            self.deployment.writer.stop()
+        elif action == "Start them.":
+            self.deployment.writer.start()
+        elif action.startswith("Start the source in a new folder, with a copy of `<snapshot>` "):
+            snapshot = Path(self._fill_in(process, "<snapshot>"))
+            self.source = self.deployment.load_snapshot(snapshot, setting(process, "masterauth"))
+        elif copy := re.fullmatch(r"Copy `(.+?)` to a spare host .*, as `<snapshot>`\.", action):
+            self.snapshot = self.deployment.folder / "snapshot.rdb"
+            shutil.copy(self._fill_in(process, copy[1]), self.snapshot)
+        elif action.startswith("Delete the deployment and create it again, "):
+            self.primary = self.deployment.recreate()
         elif edit := re.fullmatch(r"(Set|Remove) `(.+)` (?:in|from) its configuration\.", action):
             line = self._fill_in(process, edit[2])
             file = process.folder / "own.conf"
             kept = re.sub(rf"(?m)^{line.split()[0]} .*\n", "", file.read_text())
             file.write_text(f"{kept}{line}\n" if edit[1] == "Set" else kept)
-        elif command := re.fullmatch(r"`([^`]+)`", action):
-            return self._run(process, command[1])
+        elif re.fullmatch(r"`[^`]+`(, `[^`]+`)*", action):
+            return "".join(self._run(process, command) for command in code_spans(action))
         else:
             raise ValueError(f"unknown action: {action}")
         return ""
@@ -252,6 +306,9 @@ class Reader:
                 words = ["--user", "probe", *words]
                 environment["REDISCLI_AUTH"] = "probe"
             words = ["valkey-cli", "-e", "-h", HOST, "-p", str(process.port), *words]
+        elif words[:2] == ["valkey-cli", "-h"]:
+            words[1:1] = ["--user", "probe"]
+            environment["REDISCLI_AUTH"] = "probe"
 
         try:
             ended = subprocess.run(
@@ -268,11 +325,11 @@ class Reader:
         return ended.stdout
 
     def _wait(self, process: PlainProcess, action: str, sentence: str) -> str:
-        condition = sentence.removeprefix("Wait until ")
+        limit, condition = WAIT.findall(sentence)[0]
         if other := re.fullmatch(r"(`[A-Z][^`]+`) (has .*)", condition):
             action, condition = other[1], f"it {other[2]}"
 
-        deadline = time.monotonic() + WAIT_SECONDS
+        deadline = time.monotonic() + int(limit or WAIT_SECONDS)
         while time.monotonic() < deadline:
             reply = self._act(process, action)
             if self._holds(condition, reply):
@@ -301,6 +358,8 @@ class Reader:
 
         if phrase == "it has ….":
             return all(contains(reply, span) for span in spans)
+        if phrase == "each reply is ….":
+            return set(reply.splitlines()) == set(spans)
         if phrase == "it names a new primary.":
             return reply.split() != [HOST, str(self.primary.port)]
         if phrase == "it stays in the start command.":
