@@ -196,9 +196,9 @@ fn a_bounce_is_blamed_on_the_setslot_that_moved_its_slot() {
 }
 
 #[test]
-fn a_blocked_client_has_asked_the_primary() {
+fn a_blocked_client_is_not_said_to_have_asked_a_replica() {
     let (text, _) = run("first-asked-a-replica", &[]);
-    assert!(text.contains("`a` was the primary when the command was issued"));
+    assert!(text.contains("`a` became a replica at"), "{text}");
     assert!(!text.contains("`a`, a replica"), "{text}");
 }
 

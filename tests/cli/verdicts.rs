@@ -414,7 +414,7 @@ fn a_run_names_the_causes_of_its_outage() {
         (case("no-good-replica"), "no replica that it could promote"),
         (case("stays-at-old-primary"), "kept writing to `a`, which answered READONLY"),
         (crashed, "had not yet marked it as failed"),
-        (no_quorum, "1 of 3 Sentinels was running, fewer than the quorum of 2"),
+        (no_quorum, "1 of 3 Sentinels was running, too few to elect a leader"),
     ];
     for (scenario, part) in cases {
         assert_says(&report(&scenario)["outages"].to_string(), 1, &[part]);
@@ -521,7 +521,7 @@ fn a_page_opens_with_the_answer_and_its_diagram_has_the_main_finding() {
     lab.run(&["report", FILE, "--out", "page.html"]);
     let page = lab.read("page.html");
     let position = |text| page.find(text).unwrap_or_else(|| panic!("no {text:?}"));
-    assert!(position("acknowledged writes were lost") < position("What went wrong"));
+    assert!(position("acknowledged write commands were lost") < position("What went wrong"));
     let start = &page[position("The diagram has ")..];
     let start = start
         .split(' ')
@@ -546,6 +546,44 @@ fn a_sentinel_that_names_a_replica_to_the_end_is_flagged() {
             "{run}"
         );
     }
+}
+
+#[test]
+fn a_step_that_crashes_real_servers_makes_any_scenario_inconclusive() {
+    let lab = Lab::empty();
+    for (commands, version, expected) in [
+        ("MULTI, CLUSTER SETSLOT 0 STABLE, EXEC", "9.1", 3),
+        ("MULTI, CLUSTER SETSLOT 0 STABLE, EXEC", "7.2.7", 0),
+        ("MULTI, EXEC, CLUSTER SETSLOT 0 STABLE", "9.1", 0),
+    ] {
+        let scenario = format!(
+            "{{name: s, cluster: {{}}, nodes: [{{name: a}}, {{name: a2, replica_of: a}}], \
+            timeline: [{{at: 1s, do: {{command: {{node: a, run: [{commands}]}}}}}}]}}"
+        );
+        lab.write("s.yaml", &scenario);
+        let (code, run) = lab.json(&["run", "s.yaml", "--version", version]);
+        assert_eq!(code, expected, "{commands} under {version}: {run}");
+    }
+}
+
+#[test]
+fn stating_the_sentinels_of_mixed_versions_changes_no_run() {
+    let lab = Lab::empty();
+    let run = ["run", "sentinel-stale-reports", "--set", "new:version=9.0"];
+    let (code, implied) = lab.json(&run);
+    let (_, stated) = lab.json(&[&run[..], &["--set", "sentinel.version=9.0"]].concat());
+
+    assert_eq!(code, 0, "{implied}");
+    assert_eq!(implied["trace_hash"], stated["trace_hash"]);
+}
+
+#[test]
+fn a_late_pong_leaves_a_shard_without_a_replica_before_its_fix() {
+    let lab = Lab::empty();
+    let run = ["run", "bug-stale-pong-after-failover", "--no-advice"];
+    let (_, before) = lab.json(&[&run[..], &["--version", "8.0.1"]].concat());
+    assert_eq!(before["findings"][0]["check"], "no-primary", "{before}");
+    assert_eq!(lab.json(&run).0, 0);
 }
 
 #[test]

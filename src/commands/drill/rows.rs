@@ -3,7 +3,6 @@
 use itertools::{Itertools, chain};
 use rebound_batch::explain::ExplainedOutage;
 use rebound_batch::verify::RunSpec;
-use rebound_drill::cause::has_own_setting;
 use rebound_drill::evidence::{DrillEvidence, DrillReason};
 use rebound_drill::fixes::DrillAdvice;
 use rebound_drill::outcome::{DrillFigures, DrillOutcome};
@@ -58,19 +57,19 @@ impl InitReport {
         let mut explanations = runs.map(|run| explain(run, verbose)).collect_vec();
         add_remedies(&mut explanations, drill, &self.advice);
 
-        let cells = match &drill.figures {
-            Some(figures) => {
-                let [_, reads] = figures.measured.outages();
+        let cells = match drill.figures.as_ref().zip(drill.worst_harm()) {
+            Some((figures, shown)) => {
+                let [_, reads] = shown.outages();
                 vec![
-                    outage_cell(figures.measured.outage()),
+                    outage_cell(shown.outage()),
                     outage_cell(reads),
-                    self.loss_cell(figures),
+                    self.loss_cell(figures, shown),
                 ]
             }
             None => vec!["-".to_owned(); 3],
         };
         let (result, tone) = self.result_cell(drill);
-        let figures = drill.harm();
+        let figures = drill.worst_harm();
 
         TrialRow {
             name: drill.drill.clone(),
@@ -87,8 +86,7 @@ impl InitReport {
     }
 
     /// A count follows from the load, so it appears only if a limit is on it.
-    fn loss_cell(&self, figures: &DrillFigures) -> String {
-        let measured = &figures.measured;
+    fn loss_cell(&self, figures: &DrillFigures, measured: &FailoverFigures) -> String {
         let has_writes_at_risk = measured.harm.writes_at_risk > 0;
         if figures.is_firm_as_simulated && measured.loss().is_none() && !has_writes_at_risk {
             return "none".to_owned();
@@ -133,7 +131,10 @@ impl InitReport {
         parts.extend(baseline::phrases(&drill.changes));
         if drill.causes.lacks_failover {
             parts.push("no failover".to_owned());
-        } else if drill.is_open() && !figures.is_firm_as_simulated {
+        }
+        if let Some(case) = &drill.worse_case {
+            parts.push(format!("{} ({})", case.condition, case.options));
+        } else if drill.is_open() && !figures.is_firm_as_simulated && !drill.causes.lacks_failover {
             parts.push("inconclusive".to_owned());
         }
 
@@ -220,8 +221,10 @@ fn explain(run: &DrillEvidence, verbose: bool) -> RowExplanation {
         subject: String::new(),
     };
     let first = run.reasons.first();
-    let outage = run.outage.clone().map(without_model_parameters);
-    let outage = outage.as_ref().filter(|outage| outages::is_notable(outage));
+    let outage = run
+        .outage
+        .as_ref()
+        .filter(|outage| outages::is_notable(outage));
 
     // The phases say all that a remark about the outage's length does.
     let mut reasons = (run.reasons.iter())
@@ -264,13 +267,4 @@ fn explain(run: &DrillEvidence, verbose: bool) -> RowExplanation {
         replay: run.run.iter().map(RunSpec::replay).collect(),
         ..RowExplanation::default()
     }
-}
-
-fn without_model_parameters(mut outage: ExplainedOutage) -> ExplainedOutage {
-    for phase in &mut outage.phases {
-        if !has_own_setting(phase) {
-            phase.setting = None;
-        }
-    }
-    outage
 }

@@ -150,16 +150,13 @@ fn a_loss_that_no_setting_prevents_passes_with_its_bound() {
     lab.write("nodes.conf", &cluster_nodes(3));
     let partition = format!("{ONE_RUN} --drill split-brain --client");
 
-    for (inputs, setting) in [
-        ("go-redis fenced.conf sentinel.conf", "min-replicas-max-lag"),
-        ("redis-py fenced.conf sentinel.conf", "min-replicas-max-lag"),
-        (
-            "go-redis nodes.conf --set cluster-node-timeout=5000",
-            "cluster-node-timeout",
-        ),
+    for inputs in [
+        "go-redis fenced.conf sentinel.conf",
+        "redis-py fenced.conf sentinel.conf",
+        "go-redis nodes.conf --set cluster-node-timeout=5000",
     ] {
         let text = drill(&lab, &format!("{partition} {inputs}"), 0);
-        assert!(text.contains(&format!("{setting} bounds it")), "{text}");
+        assert!(text.contains("no run lost over"), "{text}");
         drill(
             &lab,
             &format!("{partition} {inputs} --max-lost-writes 0"),

@@ -70,7 +70,7 @@ fn every_format_opens_with_the_worst_harm_and_only_the_terminal_omits_the_eviden
             text,
             &[
                 "found 2 risks",
-                "retries promptly",
+                "retry promptly",
                 "erases all data",
                 "replicas copy it",
                 "is cut off loses",
@@ -359,12 +359,12 @@ fn a_later_change_promises_its_figure_on_top_of_the_earlier_ones() {
 fn a_procedure_behind_a_proxy_is_measured_with_the_sessions_closed() {
     let report = report(
         &lab(),
-        "prod aof role-check.cfg --ignore '*' --from 7.2 --client ioredis --drill planned-failover --seeds 1",
+        "prod aof role-check.cfg --ignore '*' --from 7.2 --client hiredis --drill planned-failover --seeds 1",
     );
     let [outage, loss] = [0, 1].map(|index| &report["advice"][index]["remedy"]);
 
     assert_eq!(
-        outage["with"], "`on-marked-down shutdown-sessions`",
+        outage["changes"][0]["with"], "`on-marked-down shutdown-sessions`",
         "{}",
         report["risks"]
     );
@@ -403,8 +403,7 @@ fn repeated_failovers_are_a_risk_with_their_setting() {
     assert_in_order(
         &text,
         &[
-            "had not failed were replaced",
-            "500ms",
+            "promotions in one shard",
             "`down-after-milliseconds",
             "lost writes",
         ],

@@ -24,6 +24,10 @@ fn a_cluster_stays_down_only_if_its_pods_get_new_addresses() {
             stays_down
         );
         assert_eq!(row["result"] == "failed", stays_down, "{}", row["summary"]);
+        assert_eq!(
+            row["causes"]["outage"]["kind"] == "new-addresses",
+            stays_down
+        );
     }
 }
 

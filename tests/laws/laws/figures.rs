@@ -115,8 +115,8 @@ fn judge_counts(prose: &Prose, report: &Run, judgements: &mut Judgements) {
     let count = |phrases: &[&str]| number_before(headline, phrases).unwrap_or(0);
 
     let lost = count(&[
-        " acknowledged write was lost",
-        " acknowledged writes were lost",
+        " acknowledged write command was lost",
+        " acknowledged write commands were lost",
     ]);
     let at_risk = count(&[
         " acknowledged write was left",

@@ -1,6 +1,9 @@
 //! The settings that can govern the length of an outage's phase.
+//!
+//! A phase names a setting only if the run records that its timer ran or its gate was closed. The
+//! parameters of a client are left to the search for a fix, which tries them.
 
-/// A setting, or a parameter of a modelled client. Results store it by its name.
+/// A setting of the servers, the Sentinels or a proxy. Results store it by its name.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, strum::Display, strum::EnumString)]
 #[strum(serialize_all = "kebab-case")]
 pub enum GoverningSetting {
@@ -9,17 +12,13 @@ pub enum GoverningSetting {
     FailoverPauseLimit,
     Maxclients,
     MinReplicasToWrite,
-    Persistence,
     ReplicaPriority,
     ReplicaServeStaleData,
-    ShutdownTimeout,
 
     DownAfterMilliseconds,
     FailoverTimeout,
-    MasterRebootDownAfterPeriod,
     Quorum,
 
-    ClusterManualFailoverTimeout,
     ClusterNodeTimeout,
     ClusterReplicaNoFailover,
     ClusterReplicaValidityFactor,
@@ -27,23 +26,4 @@ pub enum GoverningSetting {
 
     #[strum(serialize = "rise")]
     ProxyRise,
-
-    #[strum(serialize = "command_timeout")]
-    CommandTimeout,
-    #[strum(serialize = "dial_backoff")]
-    DialBackoff,
-    #[strum(serialize = "dial_timeout")]
-    DialTimeout,
-    #[strum(serialize = "on_readonly")]
-    OnReadonly,
-    #[strum(serialize = "on_timeout")]
-    OnTimeout,
-    #[strum(serialize = "redirect_delay")]
-    RedirectDelay,
-    #[strum(serialize = "sentinel.on_switch")]
-    OnSwitch,
-    #[strum(serialize = "cluster.every")]
-    SlotMapPeriod,
-    #[strum(serialize = "cluster.own_address")]
-    OwnAddress,
 }

@@ -22,7 +22,6 @@ use crate::diagnosis::obstacle::{
 use crate::diagnosis::redirects::{DiagnosedLeg, RedirectLeg};
 use crate::diagnosis::servers::{FailoverStage, ServerObstacle};
 use crate::state::ReplicaOfSender;
-use crate::words::round_span;
 
 /// A digest of an obstacle's kind and facts. It omits the client's group, so it is comparable
 /// across the outages of runs with the same hosts. It is not comparable across releases.
@@ -283,15 +282,9 @@ impl ObstacleFacts<'_> {
         match reason {
             Misled(advice) => self.advice(advice),
             OldSlotMap(Some(Served | Error(_) | Redirect)) => self.add("OldSlotMapAfterReply"),
-            KeptConnection { name, .. } => self.add(("KeptConnection", name)),
-            SentinelRedial(sentinel, wait) => {
-                self.add(("SentinelRedial", sentinel, round_span(wait.as_nanos())));
-            }
             NotAskedAgain(_) | OldSlotMap(_) | UselessSlotMap | WrongSlotMap(..)
-            | UnlistedTarget(_) | NameLeadsThere(_) | Lookup(..) | IgnoresSwitches
-            | SwitchNotReceived | SwitchNotApplied | IgnoresDemotion | NoDiscovery => {
-                self.add(reason)
-            }
+            | NameLeadsThere(_) | Lookup(..) | KeptConnection(_) | IgnoresSwitches
+            | SwitchNotReceived | SwitchNotApplied => self.add(reason),
         }
     }
 

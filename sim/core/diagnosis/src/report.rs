@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
+use std::ops::Range;
 
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckId, Finding, Owner, ReadOrWrite, RunReport};
@@ -74,6 +75,9 @@ pub struct ExplainedOutage {
     /// In a cluster, the first primary of the affected shard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shard: Option<String>,
+    /// The last time at which any shard served a real client, if the others have stopped too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_served_ns: Option<u64>,
     /// The virtual time at which it began, in nanoseconds.
     pub since_ns: u64,
     /// The virtual time at which it ended, or else the end of the run.
@@ -244,7 +248,7 @@ pub struct OutagePhase {
     pub owner: Option<Owner>,
     /// The party that was being waited for and the reason, as a clause.
     pub why: String,
-    /// The setting of the servers or the parameter of the client that governs its length.
+    /// The setting whose timer or gate caused it. Earlier releases also name a client's parameters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub setting: Option<String>,
     /// The change to the client that would shorten it, if the client owns it and the run shows one.
@@ -272,13 +276,9 @@ impl DiagnosedOutage {
 
         let phases = self.phases.iter().map(|(period, obstacle, owner)| {
             let clause = wording.obstacle(&subject, obstacle);
-            // The parameters of the presets do not apply to a real client.
-            let setting_applies = !plan.is_external(client) || obstacle.is_of_servers();
-            let setting = if setting_applies {
-                clause.setting
-            } else {
-                None
-            };
+            let setting = clause
+                .setting
+                .filter(|setting| self.depends_on(*setting, period));
             let remedy = if *owner == Owner::Client {
                 obstacle.remedy(&self.outage)
             } else {
@@ -303,12 +303,13 @@ impl DiagnosedOutage {
         ExplainedOutage {
             group: group.clone(),
             client: plan.client_name(client),
-            of_writes: self.outage.kind == ReadOrWrite::Write,
+            of_writes: self.outage.is_of_writes(),
             of_consumer: self.outage.of_consumer,
             has_peers: plan.has_named_peers(client),
             request: self.affected_request(plan),
             spread: self.spread,
             shard: names_shard.then(|| plan.node_name(self.shard).to_owned()),
+            last_served_ns: self.outage.last_served_at.map(Time::nanos),
             since_ns: self.since.nanos(),
             until_ns: self.outage.until.nanos(),
             ended: self.outage.has_ended,
@@ -322,6 +323,22 @@ impl DiagnosedOutage {
             unanswered_requests: NonZeroU64::new(self.count_unanswered(plan)),
             phases: phases.collect(),
         }
+    }
+
+    /// Returns whether the harm depends on the setting of the phase in `period`. An earlier failover
+    /// does not help a client that never recovers, or that takes longer than the detection to follow.
+    fn depends_on(&self, setting: GoverningSetting, period: &Range<Time>) -> bool {
+        use GoverningSetting::{ClusterNodeTimeout, DownAfterMilliseconds};
+        if !matches!(setting, ClusterNodeTimeout | DownAfterMilliseconds) {
+            return true;
+        }
+
+        let of_client = self
+            .phases
+            .iter()
+            .filter(|(.., owner)| *owner == Owner::Client);
+        let delay: u64 = of_client.map(|(own, ..)| own.end.since(own.start).0).sum();
+        !self.is_without_recovery() && delay < period.end.since(period.start).0
     }
 
     fn affected_request(&self, plan: &Plan) -> Option<String> {

@@ -5,15 +5,24 @@
 use std::sync::Arc;
 
 use rebound_engine::RandomChoiceName;
-use rebound_sim::results::RunReport;
+use rebound_sim::results::{FindingIdentity, Recurrence, RunReport};
 use rebound_sim::scenario::{Plan, Removal, ScenarioOverride};
 use rebound_sim::trace::NoTrace;
+use rebound_trial::paired::{EvidenceGap, added_gap, evidence_gaps};
 
 use crate::error::Error;
 use crate::run_spec::RunSpec;
 
 /// A changed run.
 pub(crate) struct Counterfactual(pub RunSpec);
+
+/// The fate of a finding in a changed run.
+#[derive(Copy, Clone)]
+pub(crate) struct RerunFate {
+    pub recurrence: Recurrence,
+    /// False if the run lacks the finding, but another step has lost its effect too.
+    pub is_judged: bool,
+}
 
 impl Counterfactual {
     /// Returns `case` with further overrides.
@@ -57,6 +66,22 @@ impl Counterfactual {
     /// If Rebound panics.
     pub fn run(&self) -> Result<Option<RunReport>, Error> {
         unless_refused(self.0.run(&mut NoTrace))
+    }
+
+    /// Like [`run`](Self::run), but returns the fate of a finding of a run that has `gaps`.
+    pub(crate) fn fate(
+        &self,
+        finding: &FindingIdentity,
+        gaps: &[EvidenceGap],
+    ) -> Result<Option<RerunFate>, Error> {
+        Ok(self.run()?.map(|report| {
+            let recurrence = finding.recurrence_in(&report);
+            let has_gap = added_gap(gaps, &evidence_gaps(&report)).is_some();
+            RerunFate {
+                recurrence,
+                is_judged: recurrence != Recurrence::Gone || !has_gap,
+            }
+        }))
     }
 
     /// Returns the command that executes the run. It lacks any `--schedule`, whose path a run does

@@ -37,40 +37,23 @@ pub(crate) fn find(drill: FailoverKind, trials: &[&MeasuredTrial]) -> Unavoidabl
     }
 }
 
-/// The setting by which a primary stops accepting writes that it cannot replicate.
-pub(crate) struct WriteFence {
-    pub setting: &'static str,
-    /// The longest loss with the shortest value that Rebound recommends.
-    best_bound: Duration,
-}
-
-impl WriteFence {
-    /// Returns `None` if some primary of `plan` would accept such writes for any time.
-    pub(crate) fn of(plan: &Plan) -> Option<WriteFence> {
-        if plan.cluster.is_some() {
-            return Some(WriteFence {
-                setting: "cluster-node-timeout",
-                best_bound: SAFE_DETECTION + SLACK,
-            });
-        }
-
-        let requires_replicas = plan.nodes.iter().all(|node| {
-            node.config.min_replicas_to_write > 0
-                && node.config.min_replicas_max_lag > Duration::ZERO
-        });
-        requires_replicas.then(|| WriteFence {
-            setting: "min-replicas-max-lag",
-            best_bound: Duration::secs(MAX_LAG_SECONDS) + SLACK,
-        })
+/// Returns the longest time for which a primary accepts writes that it cannot replicate, with the
+/// shortest setting that Rebound recommends. Returns `None` if some primary would never stop.
+fn fenced_loss(plan: &Plan) -> Option<Duration> {
+    if plan.cluster.is_some() {
+        return Some(SAFE_DETECTION + SLACK);
     }
+
+    let requires_replicas = plan.nodes.iter().all(|node| {
+        node.config.min_replicas_to_write > 0 && node.config.min_replicas_max_lag > Duration::ZERO
+    });
+    requires_replicas.then(|| Duration::secs(MAX_LAG_SECONDS) + SLACK)
 }
 
 fn is_loss_bounded(drill: FailoverKind, trial: &MeasuredTrial) -> bool {
     let bound = match of_loss(drill, trial) {
         Some(RiskCause::Unreplicated) => Some(SLACK),
-        Some(RiskCause::TwoPrimaries) => {
-            WriteFence::of(&trial.runs[0].plan).map(|fence| fence.best_bound)
-        }
+        Some(RiskCause::TwoPrimaries) => fenced_loss(&trial.runs[0].plan),
         Some(_) | None => None,
     };
 
@@ -89,6 +72,6 @@ fn is_price_of_fence(trial: &MeasuredTrial) -> bool {
 
     trial.figures.outage() == OutageLength::UntilHealed
         && has_promotion(trial)
-        && WriteFence::of(plan).is_some()
+        && fenced_loss(plan).is_some()
         && (plan.cluster.is_some() || asks_sentinels)
 }

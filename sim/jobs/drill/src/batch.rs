@@ -16,7 +16,7 @@ use crate::outcome::DrillOutcome;
 use crate::preparation::PreparedDrill;
 use crate::rehearsal::Rehearsal;
 use crate::settings::RehearsalSettings;
-use crate::{estimate, libraries, turns};
+use crate::{estimate, libraries, turns, worse_case};
 
 /// The rest of the report follows from the inputs, so a checkpoint stores none of it.
 #[derive(Serialize, Deserialize)]
@@ -103,7 +103,9 @@ fn run_drill(
     }
 
     let mut row = libraries::doubt_pass(row, rehearsal, run)?;
-    turns::add_deciding_primaries(&mut row, rehearsal);
+    turns::add_deciding_primaries(&mut row, rehearsal)?;
+
+    row.worse_case = worse_case::find(&row, rehearsal)?;
 
     if let Some((_, trial)) = blocked.first()
         && let Some(why) = trial.obstacle()
@@ -196,7 +198,7 @@ pub fn run(
                 if is_upgrade_optional
                     && positions[index]
                         .iter()
-                        .any(|(_, trial)| trial.lacks_binary()) =>
+                        .any(|(_, trial)| trial.plan.lacks_binary(trial.version)) =>
             {
                 skip(drill, None, "needs --server once for each version")
             }

@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use itertools::Itertools;
-use rebound_batch::explain::{
-    ClientRemedy, ExplainedOutage, GoverningSetting, OutagePhase, OutagePhaseCause,
-};
+use rebound_batch::explain::{ClientRemedy, ExplainedOutage, OutagePhase, OutagePhaseCause};
 use rebound_engine::Time;
 use rebound_sim::results::{Cause, CheckId, Finding, Owner};
 use rebound_sim::scenario::Plan;
@@ -34,9 +32,10 @@ pub struct DecidingPrimary {
     pub position: usize,
     /// True if the inputs show it as a replica, so that the harm takes an earlier failover.
     pub is_successor: bool,
-    /// The settings in which it differs from a server that does better.
+    /// The settings in which it differs from a server that does better, as far as reruns show that
+    /// they decide the harm.
     pub settings: Vec<String>,
-    /// Those and any other differences, as a sentence.
+    /// The same as a sentence, which is empty if there are none.
     pub difference: String,
 }
 
@@ -73,6 +72,8 @@ pub enum RiskCause {
     ImpossibleQuorum { quorum: usize, sentinels: usize },
     /// Fewer than three primaries have slots, and so a vote.
     FewVoters { voters: usize },
+    /// All nodes of a cluster restarted together at new addresses, and never met again.
+    NewAddresses,
     /// The main phase of the outage, with the servers' setting that governs it.
     Obstacle {
         clause: String,
@@ -96,14 +97,9 @@ pub enum RiskCause {
 
 impl RiskCause {
     pub(crate) fn of_phase(phase: &OutagePhase) -> RiskCause {
-        let setting = if has_own_setting(phase) {
-            phase.setting.clone()
-        } else {
-            None
-        };
         RiskCause::Obstacle {
             clause: phase.why.clone(),
-            setting,
+            setting: phase.setting.clone(),
             is_of_client: phase.owner == Some(Owner::Client),
             client_remedy: phase.remedy,
         }
@@ -355,6 +351,11 @@ fn of_outage(drill: FailoverKind, trial: &MeasuredTrial, imposed_ns: u64) -> Opt
         return Some(cause);
     }
 
+    let restarts_all = drill.stops() == StoppedProcesses::All;
+    if restarts_all && length == OutageLength::NeverEnds && moves_whole_cluster(&first.plan) {
+        return Some(RiskCause::NewAddresses);
+    }
+
     let (run, outage) = trial
         .runs
         .iter()
@@ -375,11 +376,10 @@ fn of_outage(drill: FailoverKind, trial: &MeasuredTrial, imposed_ns: u64) -> Opt
     (phase.cause != OutagePhaseCause::Idle).then(|| RiskCause::of_phase(phase))
 }
 
-/// Returns whether a phase's setting is one of the servers or of a proxy. A reader would take a
-/// preset's parameter for an option of the library.
-pub fn has_own_setting(phase: &OutagePhase) -> bool {
-    phase.cause == OutagePhaseCause::NoPrimary
-        || phase.governing_setting() == Some(GoverningSetting::ProxyRise)
+fn moves_whole_cluster(plan: &Plan) -> bool {
+    let restarts = plan.restart_changes();
+    let moves = restarts.filter(|(_, changes)| changes.address.is_some());
+    plan.cluster.is_some() && plan.nodes.len() > 1 && moves.count() >= plan.nodes.len()
 }
 
 /// Returns the reason why no run of this deployment could have failed over.

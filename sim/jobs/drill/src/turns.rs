@@ -1,49 +1,43 @@
-//! Names the server whose turn as the primary gave a drill its harm, and the settings that set it apart.
+//! Names the server whose turn as the primary gives a drill its harm, and the settings that decide
+//! this. Reruns confirm both, because two samples can differ by chance.
 
 use itertools::Itertools;
-use rebound_import::drill::{ServerTraits, TraitDifference, TraitName};
+use rebound_batch::Error;
+use rebound_import::drill::ServerTraits;
+use rebound_import::options::FailoverKind;
 use rebound_import::variation::Variation;
 use rebound_sim::results::Margin;
+use rebound_sim::scenario::ScenarioOverride;
 use rebound_trial::figures::FailoverFigures;
 
-use crate::cause::{DecidingPrimary, RiskCause};
+use crate::cause::DecidingPrimary;
 use crate::outcome::DrillOutcome;
 use crate::rehearsal::Rehearsal;
 use crate::sample::DrillSample;
 
-/// The most differences that a sentence names.
-const MAX_NAMED: usize = 3;
+/// The seeds of the reruns, as offsets. They lie beyond those of a default sample.
+const FRESH_SEEDS: [u64; 2] = [1_000, 1_001];
+
+type IsWorse = fn(&FailoverFigures, &FailoverFigures) -> bool;
 
 /// Adds to the causes of `row` the primaries that decide its loss and its outage.
-pub(crate) fn add_deciding_primaries(row: &mut DrillOutcome, rehearsal: &Rehearsal<'_>) {
-    let traits_in = |position| {
-        let built = rehearsal.build(row.failover, &[Variation::Position(position)]);
-        built.ok().map(|(built, _)| built.primary)
-    };
-    let decide = |is_worse, cause: &Option<RiskCause>| {
-        let (worse, better) = contrasting_positions(&row.sample, is_worse)?;
-        compare(
-            worse,
-            &traits_in(worse)?,
-            &traits_in(better)?,
-            cause.as_ref(),
-        )
-    };
-
-    let of_loss = decide(loses_clearly_more, &row.causes.loss);
-    let of_outage = decide(recovers_clearly_later, &row.causes.outage);
-    row.causes.primary_of_loss = of_loss;
-    row.causes.primary_of_outage = of_outage;
+pub(crate) fn add_deciding_primaries(
+    row: &mut DrillOutcome,
+    rehearsal: &Rehearsal<'_>,
+) -> Result<(), Error> {
+    row.causes.primary_of_loss = deciding_primary(row, rehearsal, loses_clearly_more)?;
+    row.causes.primary_of_outage = deciding_primary(row, rehearsal, recovers_clearly_later)?;
+    Ok(())
 }
 
-fn loses_clearly_more(harm: &FailoverFigures, other: &FailoverFigures) -> bool {
+pub(crate) fn loses_clearly_more(harm: &FailoverFigures, other: &FailoverFigures) -> bool {
     if harm.loses_old_data || other.loses_old_data {
         return !other.loses_old_data;
     }
 
     // A crash loses its last few writes by chance, whichever server it strikes.
     let [span, other_span] = [harm, other].map(|harm| harm.lost_span_ns.unwrap_or(0));
-    Margin::OUTAGE_OF_DRILLS.is_worse(span, other_span)
+    span > 2 * other_span && Margin::OUTAGE_OF_DRILLS.is_worse(span, other_span)
 }
 
 fn recovers_clearly_later(harm: &FailoverFigures, other: &FailoverFigures) -> bool {
@@ -51,10 +45,7 @@ fn recovers_clearly_later(harm: &FailoverFigures, other: &FailoverFigures) -> bo
 }
 
 /// Returns a position that no other is worse than, and one that is clearly better with every seed.
-fn contrasting_positions(
-    sample: &DrillSample,
-    is_worse: fn(&FailoverFigures, &FailoverFigures) -> bool,
-) -> Option<(usize, usize)> {
+fn contrasting_positions(sample: &DrillSample, is_worse: IsWorse) -> Option<(usize, usize)> {
     let positions = sample.runs.iter().map(|run| run.position).unique();
     let worst = positions.filter_map(|position| Some((position, sample.worst_in(position)?)));
     let worst = worst.collect_vec();
@@ -74,83 +65,86 @@ fn contrasting_positions(
     None
 }
 
-fn compare(
-    position: usize,
-    worse: &ServerTraits,
-    better: &ServerTraits,
-    cause: Option<&RiskCause>,
-) -> Option<DecidingPrimary> {
-    // Only its files decide what a server has after a restart, and they decide little else.
-    let is_restart = matches!(cause, Some(RiskCause::Restart { .. }));
-    let (likely, unlikely): (Vec<_>, Vec<_>) = worse
-        .differences(better)
-        .into_iter()
-        .partition(|difference| is_about_files(&difference.name) == is_restart);
-    let differences = if likely.is_empty() { unlikely } else { likely };
-    if differences.is_empty() {
-        return None;
+fn deciding_primary(
+    row: &DrillOutcome,
+    rehearsal: &Rehearsal<'_>,
+    is_worse: IsWorse,
+) -> Result<Option<DecidingPrimary>, Error> {
+    let Some((worse_at, better_at)) = contrasting_positions(&row.sample, is_worse) else {
+        return Ok(None);
+    };
+    let drill = row.failover;
+    let [worse, better] = [worse_at, better_at].map(|position| {
+        let built = rehearsal.build(drill, &[Variation::Position(position)]);
+        built.map_or(ServerTraits::default(), |(built, _)| built.primary)
+    });
+    if worse.identity() == better.identity() {
+        return Ok(None);
     }
 
-    let settings = differences.iter().filter_map(setting_of);
-    Some(DecidingPrimary {
-        server: worse.server.clone(),
-        position,
-        is_successor: worse.is_successor,
-        settings: settings.map(str::to_owned).collect(),
-        difference: describe(&differences, &worse.server, &better.server),
-    })
-}
-
-fn setting_of(difference: &TraitDifference) -> Option<&str> {
-    match &difference.name {
-        TraitName::Setting(name) => Some(name),
-        TraitName::Storage
-        | TraitName::RestartRole
-        | TraitName::RestartPolicy
-        | TraitName::Version
-        | TraitName::Sentinels => None,
+    let is_always_worse = |runs: &[FailoverFigures], others: &[FailoverFigures]| {
+        let pairs = runs.iter().zip(others);
+        let confirming = pairs.filter(|(run, other)| is_worse(run, other));
+        confirming.count() == FRESH_SEEDS.len()
+    };
+    let worse_runs = rerun(rehearsal, drill, worse_at, None)?;
+    let better_runs = rerun(rehearsal, drill, better_at, None)?;
+    if !is_always_worse(&worse_runs, &better_runs) {
+        return Ok(None);
     }
-}
 
-fn is_about_files(name: &TraitName) -> bool {
-    match name {
-        TraitName::Storage => true,
-        TraitName::Setting(name) => {
-            ["appendonly", "appendfsync", "save", "persistence"].contains(&name.as_str())
+    // Only a value that a server states can be given to all of them.
+    let mut settings = Vec::new();
+    for name in worse.settings_unlike(&better) {
+        let decides = if let change @ Some(_) = better.as_override(name) {
+            is_always_worse(&worse_runs, &rerun(rehearsal, drill, worse_at, change)?)
+        } else if let change @ Some(_) = worse.as_override(name) {
+            is_always_worse(&rerun(rehearsal, drill, better_at, change)?, &better_runs)
+        } else {
+            false
+        };
+        if decides {
+            settings.push(name.to_owned());
         }
-        TraitName::RestartRole
-        | TraitName::RestartPolicy
-        | TraitName::Version
-        | TraitName::Sentinels => false,
     }
+
+    let mut difference = String::new();
+    if !settings.is_empty() {
+        difference = format!(
+            "Reruns confirm that this is because it differs from {} in `{}`.",
+            better.server,
+            settings.join("` and `")
+        );
+    }
+    Ok(Some(DecidingPrimary {
+        server: worse.server,
+        position: worse_at,
+        is_successor: worse.is_successor,
+        settings,
+        difference,
+    }))
 }
 
-fn describe(differences: &[TraitDifference], server: &str, other: &str) -> String {
-    let (shown, secret): (Vec<_>, Vec<_>) = differences
-        .iter()
-        .take(MAX_NAMED)
-        .partition(|difference| difference.phrases.is_some());
-    let values_of = |index: usize| {
-        let phrases = shown.iter().flat_map(|difference| &difference.phrases);
-        phrases.map(|phrases| &phrases[index]).join(" and ")
+/// Returns the figures of one position with the fresh seeds, as far as those runs finish.
+fn rerun(
+    rehearsal: &Rehearsal<'_>,
+    drill: FailoverKind,
+    position: usize,
+    change: Option<ScenarioOverride>,
+) -> Result<Vec<FailoverFigures>, Error> {
+    let mut options = rehearsal.options.clone();
+    options.overrides.extend(change);
+    let changed = Rehearsal {
+        options: &options,
+        installed: rehearsal.installed.clone(),
+        ..*rehearsal
     };
 
-    let mut sentences = Vec::new();
-    if !shown.is_empty() {
-        sentences.push(format!(
-            "{server} has {}, whereas {other} has {}.",
-            values_of(0),
-            values_of(1)
-        ));
-    }
-    if !secret.is_empty() {
-        let names = secret.into_iter().filter_map(setting_of).join("` and `");
-        sentences.push(format!("{server} differs from {other} in `{names}`."));
-    }
-    if differences.len() > MAX_NAMED {
-        sentences.push("They have further differences.".to_owned());
-    }
-    sentences.join(" ")
+    let positions = changed.positions(drill, &[]);
+    let trials = positions.iter().filter(|(own, _)| *own == position);
+    let answers = trials.cartesian_product(FRESH_SEEDS);
+    let answers = answers.map(|((_, trial), seed)| changed.answer(trial, seed));
+    answers.flatten_ok().collect()
 }
 
 #[cfg(test)]

@@ -82,7 +82,7 @@ pub struct FailoverSite<'a> {
 }
 
 /// The platform's reaction to a crash.
-#[derive(Copy, Clone, Default, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub enum RestartPolicy {
     #[default]
     Unstated,

@@ -8,10 +8,10 @@ use rebound_sim::results::{CheckId, Finding, Harm, Owner, RunHarm, RunReport};
 
 use super::layout::{OneScreenReport, PartRank, paragraph};
 use super::outages::SharedOutage;
-use super::{Abbreviations, findings, outages, owners};
+use super::{Abbreviations, findings, outages};
 use crate::output::{Output, Style};
 use crate::render::text::format::finding_background;
-use crate::render::text::{fix, width};
+use crate::render::text::{exchange, fix, width};
 
 /// The most lines of a finding's explanation: if there is room, and at least.
 const FULL_LINES: usize = 14;
@@ -59,6 +59,7 @@ impl RunCauses<'_> {
                 layout.shortenable(PartRank::Warning, text, paragraph(&name, ""));
             } else {
                 layout.required(text);
+                layout.optional(PartRank::MainDetail, self.exchange(bounce));
             }
             has_bounce = true;
         }
@@ -85,7 +86,8 @@ impl RunCauses<'_> {
             // The reader must see the finding that makes the command fail.
             if !has_deciding && self.decides(finding) {
                 has_deciding = true;
-                return (name, Some((PartRank::Warning, self.with_origin(finding))));
+                let text = self.with_origin(finding) + &self.exchange(finding);
+                return (name, Some((PartRank::Warning, text)));
             }
             let is_new_check = explained.insert(finding.check);
             let text = is_new_check.then(|| (PartRank::FurtherFinding, self.with_origin(finding)));
@@ -122,6 +124,13 @@ impl RunCauses<'_> {
             truncate(&without_steps, BRIEF_LINES),
         ];
         layout.first_fitting(PartRank::MainDetail, forms);
+        layout.optional(PartRank::Warning, self.exchange(finding));
+    }
+
+    /// Quotes the traffic behind a finding, if it has any.
+    pub fn exchange(&self, finding: &Finding) -> String {
+        let found = self.explanation.exchange_of(finding, self.report);
+        found.map_or(String::new(), exchange::indented)
     }
 
     /// Says how there came to be two primaries, if a lost write was acknowledged meanwhile.
@@ -167,14 +176,9 @@ impl RunCauses<'_> {
         &self,
         layout: &mut OneScreenReport,
         outage: &SharedOutage<'_>,
-        mut full: String,
+        full: String,
         leads: bool,
     ) {
-        let main = self.report.main_finding();
-        if let Some(text) = main.and_then(|main| owners::contrast(main, outage.longest)) {
-            full += &paragraph(text, "");
-        }
-
         let mut forms = vec![full, outage.brief(self.report, self.names)];
         if !leads {
             forms.push(String::new());

@@ -11,7 +11,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BouncedClient, Cause, Causes, CheckId, ClientCounts, ClientGroupReport, ClientTraffic, Finding,
-    Harm, HarmTotals, RunHarm, RunReport, StepSweepSummary, SweepReport,
+    HandOverCounts, Harm, HarmTotals, RunHarm, RunReport, StepSweepSummary, SweepReport,
 };
 use rebound_sim::scenario::QuotedName;
 use rebound_sim::scenario::programs::NO_SCENARIO;
@@ -47,6 +47,9 @@ impl SummaryOpening {
             lost_after_wait: count_lost_after_wait(&report.causes, |tally| tally.findings),
             examples: &report.findings,
             bounced_clients: report.bounced_clients.as_deref(),
+            most_bounces_with_forwards: count_of_cause(&report.causes, Cause::Forwarded)
+                .map(|_| report.bounces.max),
+            hand_overs: report.hand_overs,
             lost_pops: count_of_cause(&report.causes, Cause::LostPop)
                 .map_or(0, |count| count.findings),
             has_real_clients: !report.traffic.is_empty() || !report.programs.is_empty(),
@@ -78,6 +81,9 @@ impl SummaryOpening {
             lost_after_wait: count_lost_after_wait(&report.causes, |tally| tally.findings),
             examples: &[],
             bounced_clients: None,
+            most_bounces_with_forwards: count_of_cause(&report.causes, Cause::Forwarded)
+                .map(|_| report.bounces.max),
+            hand_overs: report.hand_overs,
             lost_pops: count_of_cause(&report.causes, Cause::LostPop)
                 .map_or(0, |count| count.findings),
             has_real_clients: programs::options(&report.overrides).is_some(),
@@ -150,6 +156,7 @@ impl SummaryOpening {
                 Cause::MissingDefect,
                 "the model lacks the defect that real servers have: use --server PATH",
             ),
+            (Cause::SameBinary, "one binary could test no upgrade"),
             (
                 Cause::Untouched,
                 "no client used what the scenario affected",
@@ -193,6 +200,26 @@ impl SummaryOpening {
 fn count_lost_after_wait<T>(causes: &Causes<T>, findings: impl Fn(&T) -> u64) -> [u64; 2] {
     [Cause::ConfirmedByWait, Cause::UnconfirmedByWait]
         .map(|cause| count_of_cause(causes, cause).map_or(0, &findings))
+}
+
+/// Says how many requests met a hand-over. Without any, a clean result says nothing about it.
+fn describe_hand_overs(counts: HandOverCounts) -> String {
+    let hand_overs = match counts.total {
+        1 => "the hand-over".to_owned(),
+        total if counts.met == 0 || counts.met == total => {
+            format!("the {} hand-overs", grouped(total))
+        }
+        total => format!(
+            "{} of the {} hand-overs",
+            grouped(counts.met),
+            grouped(total)
+        ),
+    };
+    match (counts.requests, counts.total) {
+        (0, 1) => "The hand-over was not tested: no request met it.".to_owned(),
+        (0, _) => format!("The hand-over was not tested: no request met {hand_overs}."),
+        (requests, _) => format!("{} met {hand_overs}.", count(requests, "request")),
+    }
 }
 
 /// Says in how many seeds a step took effect, and why it did not in one of the others.
@@ -283,6 +310,9 @@ struct ClientImpactMetrics<'a> {
     /// The findings that a run's report has kept.
     examples: &'a [Finding],
     bounced_clients: Option<&'a [BouncedClient]>,
+    /// The highest number of bounces of one command, if some commands bounced by being forwarded.
+    most_bounces_with_forwards: Option<u64>,
+    hand_overs: Option<HandOverCounts>,
     lost_pops: u64,
     has_real_clients: bool,
     has_unknowns: bool,
@@ -347,7 +377,7 @@ impl ClientImpactMetrics<'_> {
         };
 
         let sentences = [
-            passive(writes.lost, "acknowledged write", "lost"),
+            passive(writes.lost, "acknowledged write command", "lost"),
             self.describe_waits(),
             ending.and_then(|ending| ending.writes_at_risk.clone()),
             ending.and_then(|ending| ending.no_recovery.clone()),
@@ -384,6 +414,7 @@ impl ClientImpactMetrics<'_> {
         sentences.extend(traffic);
         sentences.extend(short_outage);
         sentences.extend(self.describe_safety().map(str::to_owned));
+        sentences.extend(self.hand_overs.map(describe_hand_overs));
         sentences.join(" ")
     }
 
@@ -460,10 +491,13 @@ impl ClientImpactMetrics<'_> {
             was_or_were(flagged)
         );
 
+        let most = match self.most_bounces_with_forwards {
+            Some(bounces) => count(bounces, "bounce"),
+            None => count(self.figures.hops.max_chain, "redirect"),
+        };
         Some(format!(
-            "{subject} bounced{}{period} (up to {} for one command).",
+            "{subject} bounced{}{period} (up to {most} for one command).",
             self.describe_bouncing_nodes().unwrap_or_default(),
-            count(self.figures.hops.max_chain, "redirect")
         ))
     }
 

@@ -216,6 +216,10 @@ fn describe(outages: &[&ExplainedOutage], scope: &str) -> String {
         let idle = short_span(period.idle_ns);
         text += &format!(" That leaves out {idle} without such a request.");
     }
+    if let Some(at) = outage.last_served_ns.map(short_time) {
+        let client = outage.subject();
+        text += &format!(" No shard served any request of {client} after {at}.");
+    }
     if let Some(requests) = outage.unanswered_requests {
         text += &format!(
             " {} on an old connection never got a reply.",
@@ -344,9 +348,6 @@ pub fn rows(outage: &ExplainedOutage, most: Option<usize>) -> Vec<(u64, String)>
             continue;
         }
         let mut text = phase.why.clone();
-        if periods > 1 {
-            text += &format!(", on {}", count(periods, "occasion"));
-        }
         if let Some(setting) = &phase.setting {
             text += &format!(" ({setting})");
         }
@@ -431,7 +432,7 @@ mod tests {
         assert_eq!(
             rows(&reworded, None),
             [
-                (1_000_000_000, "paused, on 2 occasions".to_owned()),
+                (1_000_000_000, "paused".to_owned()),
                 (500_000_000, "cut off".to_owned())
             ]
         );

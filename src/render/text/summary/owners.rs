@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use rebound_batch::explain::{ExplainedOutage, OutagePhaseCause};
-use rebound_sim::results::{Finding, Owner, Verdict};
+use rebound_sim::results::{Owner, Verdict};
 
 use crate::render::text::format::short_span;
 
@@ -46,21 +46,4 @@ pub fn client_part(outage: &ExplainedOutage, min_ns: u64) -> Option<String> {
             (certain, unknown) => format!("up to {}", short_span(certain + unknown)),
         },
     )
-}
-
-/// Says that a finding of the servers is not the cause of the outage in which it occurred, if the
-/// scenario's own steps left no usable primary for most of that.
-pub fn contrast(finding: &Finding, outage: &ExplainedOutage) -> Option<&'static str> {
-    let imposed: u64 = outage
-        .phases
-        .iter()
-        .filter(|phase| phase.cause == OutagePhaseCause::NoPrimary)
-        .filter(|phase| phase.owner == Some(Owner::Scenario))
-        .map(|phase| phase.length_ns)
-        .sum();
-    let began = finding.chain.first().map_or(finding.at_ns, |hop| hop.at_ns);
-    let differ = finding.owner() == Owner::Servers
-        && (outage.since_ns..=outage.until_ns).contains(&began)
-        && imposed > outage.length_ns() / 2;
-    differ.then_some("Most of the outage is the failover itself.")
 }

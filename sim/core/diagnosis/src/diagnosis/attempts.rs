@@ -109,12 +109,12 @@ pub(super) struct Attempts {
     occurrences: BTreeMap<AttemptFailure, Vec<(Time, Option<ReadOrWrite>)>>,
     /// In order of their start.
     pub(super) waits: Vec<ReplyWait>,
-    /// The periods between a failed dial of a Sentinel and the next, in which it contacted no other.
-    pub(super) sentinel_redials: Vec<(HostId, Range<Time>)>,
     /// By Sentinel: the times of the dials and requests to it.
     pub(super) sentinel_contacts: BTreeMap<HostId, Vec<Time>>,
     /// The time at which the client learned of the last failure.
     pub(super) last_failure_at: Time,
+    /// See [`find_silence`].
+    pub(super) silence: Option<Range<Time>>,
 }
 
 /// The progress of an open command that has been sent.
@@ -141,12 +141,12 @@ struct AttemptScan<'a> {
     latency: Duration,
     /// Earlier failures are ignored.
     since: Time,
+    /// See [`ClientOutage::only_reads`].
+    only_reads: bool,
     open: &'a [OpenCommand],
     commands: BTreeMap<u32, CommandProgress>,
     /// An external client's dials and own requests, as the failures that they are without an answer.
     unanswered: BTreeMap<ConnId, (Time, AttemptFailure)>,
-    /// The last contact with a Sentinel, if that was a failed dial.
-    failed_sentinel_dial: Option<(HostId, Time)>,
     found: Attempts,
 }
 
@@ -183,10 +183,10 @@ impl Attempts {
             is_external: plan.is_external(outage.client),
             latency,
             since,
+            only_reads: outage.only_reads,
             open: &[],
             commands: BTreeMap::new(),
             unanswered: BTreeMap::new(),
-            failed_sentinel_dial: None,
             found: Attempts::default(),
         };
 
@@ -211,6 +211,7 @@ impl Attempts {
         }
 
         scan.found.failed.compact_sort_by_key(|attempt| attempt.at);
+        scan.found.silence = find_silence(&scan.found.failed, outage.until);
 
         // A request that was left behind in an earlier outage does not explain this one. It was
         // overtaken when the client was served again, which the recording of real clients shows.
@@ -226,9 +227,34 @@ impl Attempts {
     }
 }
 
+/// Returns the time after a failure in which the client did not keep up its pace of attempts: a pause
+/// that is long, and over twice as long as any other until `end`.
+fn find_silence(failed: &[FailedAttempt], end: Time) -> Option<Range<Time>> {
+    let times: Vec<Time> = failed
+        .iter()
+        .map(|attempt| attempt.at)
+        .chain([end])
+        .collect();
+    let length = |pause: &Range<Time>| pause.end.since(pause.start);
+
+    let mut pauses: Vec<_> = times.windows(2).map(|pair| pair[0]..pair[1]).collect();
+    pauses.compact_sort_by_key(length);
+    let longest = pauses.pop()?;
+    let usual = pauses.last().map(length).unwrap_or_default();
+
+    (length(&longest) > usual.max(ClientOutage::LONGEST_SILENCE).times(2)).then_some(longest)
+}
+
 impl<'a> AttemptScan<'a> {
     fn add(&mut self, attempt: FailedAttempt, kind: Option<ReadOrWrite>) {
         if attempt.at >= self.since {
+            let kind = kind.map(|kind| {
+                if self.only_reads {
+                    ReadOrWrite::Read
+                } else {
+                    kind
+                }
+            });
             let alike = self.found.occurrences.entry(attempt.failure.clone());
             alike.or_default().push((attempt.at, kind));
             self.found.failed.push(attempt);
@@ -309,27 +335,11 @@ impl<'a> AttemptScan<'a> {
     }
 
     fn on_traffic(&mut self, at: Time, event: TrafficEvent) {
-        let is_sentinel = |host| self.plan.node_at(host).is_none();
-        if let TrafficEvent::ConnectFailed(peer, _) = event
-            && is_sentinel(peer)
-        {
-            self.failed_sentinel_dial = Some((peer, at));
-        } else if let TrafficEvent::Dialled(over) | TrafficEvent::Sent(over, _) = event
-            && is_sentinel(over.peer)
-            && let Some((peer, since)) = self.failed_sentinel_dial.take()
-            && peer == over.peer
-            && event == TrafficEvent::Dialled(over)
-        {
-            self.found.sentinel_redials.push((peer, since..at));
-        }
         if let TrafficEvent::Dialled(over) | TrafficEvent::Sent(over, _) = event
-            && is_sentinel(over.peer)
+            && self.plan.node_at(over.peer).is_none()
         {
-            self.found
-                .sentinel_contacts
-                .entry(over.peer)
-                .or_default()
-                .push(at);
+            let contacts = self.found.sentinel_contacts.entry(over.peer);
+            contacts.or_default().push(at);
         }
 
         match event {

@@ -117,7 +117,7 @@ fn phase_in_cluster(stage: &ClusterStage) -> FailoverPhase {
 
     match stage {
         NotPinged => FailoverPhase::FirstPing,
-        NotMarkedFailed => FailoverPhase::Timeout,
+        NotMarkedFailed | TimingOut => FailoverPhase::Timeout,
         AwaitingReports => FailoverPhase::Agreement,
         NotStarted(_) | Delaying(_) => FailoverPhase::ElectionDelay,
         Standing(_) | Lost(_) | SplitVote(..) | Refused(..) => FailoverPhase::Votes,
@@ -132,7 +132,7 @@ fn phase_in_sentinel(stage: &SentinelStage) -> FailoverPhase {
 
     match stage {
         NotPinged => FailoverPhase::FirstPing,
-        NotMarkedDown => FailoverPhase::Timeout,
+        NotMarkedDown | TimingOut => FailoverPhase::Timeout,
         AwaitingReports => FailoverPhase::Agreement,
         Backoff => FailoverPhase::ElectionDelay,
         Electing(_) | NotElected(_) => FailoverPhase::Votes,

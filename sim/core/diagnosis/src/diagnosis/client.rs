@@ -2,7 +2,7 @@
 
 use crate::events::FaultKind;
 use rebound_client::{CommandOutcome, Policy, RefreshPolicy, RefreshTrigger, WaitReason};
-use rebound_engine::{Duration, Time};
+use rebound_engine::Duration;
 use rebound_scenario::results::ReadOrWrite;
 use rebound_server::sentinel::SentinelReply;
 use rebound_server::valkey::{Addr, FailoverState, Gate, NodeId, Reply};
@@ -15,7 +15,7 @@ use super::obstacle::{
 };
 use super::view::{AvailableServers, ClientView, ContactOutcome};
 use crate::state::recording::OpenCommand;
-use crate::state::{ClientKnowledge, DeploymentState, RoleLogEntry, RoleTransition};
+use crate::state::{ClientKnowledge, DeploymentState};
 
 impl ClientView<'_> {
     /// Says why `command` is not being served. `length` is the time for which it goes on waiting
@@ -288,18 +288,7 @@ impl ClientView<'_> {
         if state.is_lossy(self.requests.from, id) {
             return Unreachable(PathProblem::LossyReply(id));
         }
-
-        let changes = state
-            .shard_members(self.requests.shard)
-            .filter_map(|(node, member)| {
-                let (became, at) = match member.reported()?.primary {
-                    Some(_) => (RoleTransition::Replica, member.history.demoted_at?),
-                    None => (RoleTransition::Primary, member.history.reconfigured_at),
-                };
-                (at > Time::ZERO).then_some(RoleLogEntry { at, node, became })
-            });
-        let last_change = changes.max_by_key(|change| change.at);
-        Obstacle::Unknown(id, last_change.into_iter().collect())
+        Obstacle::Unknown(id)
     }
 
     /// Explains a command that is directed at an address where it cannot be served.
@@ -367,10 +356,7 @@ impl ClientView<'_> {
             StaleTarget::Host(host) => state.plan.node_at(host),
             StaleTarget::Vacant(_) => None,
         };
-        let is_rejected = matches!(evidence, Some((AttemptFailure::Rejected(..), _)));
         let reason = self.stay_reason(state, available, node);
-        // Only an error can have told the client of the demotion.
-        let reason = reason.filter(|reason| is_rejected || *reason != StayReason::IgnoresDemotion);
         Stale(Staleness::Stays {
             old,
             evidence,
@@ -439,29 +425,19 @@ impl ClientView<'_> {
             {
                 Some(StayReason::Lookup(name, problem))
             } else {
-                Some(StayReason::KeptConnection { name, is_replica })
+                Some(StayReason::KeptConnection(name))
             };
         }
 
         // What remains depends on the policy, which is known only for a modelled client.
+        let sentinel = self.policy?.sentinel.as_ref()?;
         let announced = known.and_then(|known| known.announced_primary);
-        let mut redials = self.attempts.sentinel_redials.iter();
-        let redial = redials.find(|(_, period)| period.contains(&self.now));
-        Some(match (&self.policy?.sentinel, redial) {
-            (Some(sentinel), _) if sentinel.on_switch.is_none() => StayReason::IgnoresSwitches,
-            (Some(_), _) if announced.is_none_or(|node| !available.nodes.contains(&node)) => {
-                StayReason::SwitchNotReceived
-            }
-            (Some(_), Some((host, period))) => {
-                StayReason::SentinelRedial(*host, period.end.since(period.start))
-            }
-            (Some(_), None) => StayReason::SwitchNotApplied,
-            (None, _) if is_replica => StayReason::IgnoresDemotion,
-            // If the primary was never promoted, there was no change to discover.
-            (None, _) if state.node(available.nodes[0]).promoted_at > Time::ZERO => {
-                StayReason::NoDiscovery
-            }
-            (None, _) => return None,
+        Some(if sentinel.on_switch.is_none() {
+            StayReason::IgnoresSwitches
+        } else if announced.is_some_and(|node| available.nodes.contains(&node)) {
+            StayReason::SwitchNotApplied
+        } else {
+            StayReason::SwitchNotReceived
         })
     }
 }

@@ -21,6 +21,8 @@ pub(crate) enum ClusterStage {
     /// Too few voters have an unanswered PING, which starts the node timeout.
     NotPinged,
     NotMarkedFailed,
+    /// The node timeout is running on a majority of the voters.
+    TimingOut,
     /// The node timeout has passed for a majority of the voters.
     AwaitingReports,
     NotStarted(NodeId),

@@ -30,10 +30,10 @@ struct FailureTimer {
     valid_until: Time,
 }
 
-/// A part of the detection that no timeout governs.
-#[derive(Copy, Clone, PartialEq, Eq)]
-enum DetectionGap {
+/// A part of the detection of a failure.
+enum DetectionPart {
     BeforePing,
+    Timeout,
     AfterTimeout,
 }
 
@@ -168,13 +168,13 @@ impl<'a> FailureTimers<'a> {
 
     /// The timer that completes the quorum decides. A voter without a known timer has none that
     /// expired in time to matter.
-    fn gap_at(
+    fn part_at(
         &self,
         now: Time,
         node: NodeId,
         counts: impl Fn(InstanceId) -> bool,
         quorum: usize,
-    ) -> Option<DetectionGap> {
+    ) -> Option<DetectionPart> {
         let timers = self.by_node[usize::from(node.0)].iter();
         let current: Vec<&FailureTimer> = timers
             .filter(|timer| (timer.valid_from..timer.valid_until).contains(&now))
@@ -184,11 +184,11 @@ impl<'a> FailureTimers<'a> {
         let expired = current.iter().filter(|timer| timer.expired_at <= now);
 
         if expired.count() >= quorum {
-            Some(DetectionGap::AfterTimeout)
-        } else if current.len() >= quorum && started.count() < quorum {
-            Some(DetectionGap::BeforePing)
+            Some(DetectionPart::AfterTimeout)
+        } else if started.count() >= quorum {
+            Some(DetectionPart::Timeout)
         } else {
-            None
+            (current.len() >= quorum).then_some(DetectionPart::BeforePing)
         }
     }
 
@@ -205,15 +205,18 @@ impl<'a> FailureTimers<'a> {
         if let FailoverStage::Cluster(stage @ ClusterStage::NotMarkedFailed) = failover {
             let voters = state.voting_primaries();
             let is_voter = |watcher| matches!(watcher, InstanceId::Node(id) if voters.binary_search(&id).is_ok());
-            match self.gap_at(now, *node, is_voter, voters.len() / 2 + 1) {
-                Some(DetectionGap::BeforePing) => *stage = ClusterStage::NotPinged,
-                Some(DetectionGap::AfterTimeout) => *stage = ClusterStage::AwaitingReports,
+            match self.part_at(now, *node, is_voter, voters.len() / 2 + 1) {
+                Some(DetectionPart::BeforePing) => *stage = ClusterStage::NotPinged,
+                Some(DetectionPart::Timeout) => *stage = ClusterStage::TimingOut,
+                Some(DetectionPart::AfterTimeout) => *stage = ClusterStage::AwaitingReports,
                 None => {}
             }
         } else if let FailoverStage::Sentinel(stage @ SentinelStage::NotMarkedDown, _) = failover {
             let quorum = self.plan.lowest_quorum() as usize;
-            if self.gap_at(now, *node, |_| true, quorum) == Some(DetectionGap::BeforePing) {
-                *stage = SentinelStage::NotPinged;
+            match self.part_at(now, *node, |_| true, quorum) {
+                Some(DetectionPart::BeforePing) => *stage = SentinelStage::NotPinged,
+                Some(DetectionPart::Timeout) => *stage = SentinelStage::TimingOut,
+                Some(DetectionPart::AfterTimeout) | None => {}
             }
         }
     }

@@ -38,7 +38,7 @@ pub(super) fn refine(recorder: &OutageRecorder<'_>, obstacle: &mut ServerObstacl
 /// Replaces a wait for a running node's reply with the leftover pause that explains it at `now`.
 pub(super) fn refine_wait(recorder: &OutageRecorder<'_>, obstacle: &mut Obstacle, now: Time) {
     let (Obstacle::Stale(Staleness::Held(node, _))
-    | Obstacle::Unknown(node, _)
+    | Obstacle::Unknown(node)
     | Obstacle::Servers(ServerObstacle::Paused(node, WritePause::ClientPause))) = *obstacle
     else {
         return;

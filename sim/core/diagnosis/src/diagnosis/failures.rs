@@ -165,19 +165,11 @@ impl<'a> ClientView<'a> {
                 host,
                 self.map_with_old_address(state, id),
             )),
-            (AttemptFailure::Redirected(leg), _) => {
-                // A primary without slots is in no slot map.
-                let is_unlisted = |id: &NodeId| {
-                    state.node(*id).is.primary.is_none() && state.node(*id).membership.is_empty
-                };
-                let reason =
-                    (state.resolve(leg.to).filter(is_unlisted)).map(StayReason::UnlistedTarget);
-                Stale(Staleness::Stays {
-                    old,
-                    evidence,
-                    reason,
-                })
-            }
+            (AttemptFailure::Redirected(_), _) => Stale(Staleness::Stays {
+                old,
+                evidence,
+                reason: None,
+            }),
             // The client needs the node, if only to be redirected, and cannot get past its limit.
             (AttemptFailure::Rejected(_, ErrorKind::MaxClients), _) => {
                 Obstacle::Rejected(failure.clone(), total)
@@ -196,6 +188,17 @@ impl<'a> ClientView<'a> {
                 self.stale_obstacle(state, available, old, evidence)
             }
         }
+    }
+
+    /// Returns whether an obstacle describes failing attempts, at a time when the client made none.
+    pub(super) fn contradicts_silence(&self, obstacle: &Obstacle) -> bool {
+        let silence = self.attempts.silence.as_ref();
+        // The sentence for a single failure says only that it was the last.
+        let keeps_trying =
+            matches!(obstacle, Stale(Staleness::Stays { .. })) && self.attempts.failed.len() > 1;
+        let is_failing = matches!(obstacle, Unreachable(PathProblem::Failing(..)));
+
+        (keeps_trying || is_failing) && silence.is_some_and(|period| period.contains(&self.now))
     }
 
     /// Explains a failure at a node that the client may rightly use: a replica for reads, or the new
@@ -349,7 +352,9 @@ impl<'a> ClientView<'a> {
             ContactOutcome::Answered(_, Reply::Error(error)) => {
                 Delay(ClientActivity::FailedHandshake(peer, error))
             }
-            ContactOutcome::Answered(..) => Delay(ClientActivity::OnlyHandshakes),
+            ContactOutcome::Answered(..) => self
+                .idle_after_failure_obstacle()
+                .unwrap_or(Delay(ClientActivity::Idle)),
         };
         Some(self.unless_misled(state, available, obstacle))
     }

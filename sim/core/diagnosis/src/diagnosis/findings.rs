@@ -4,7 +4,7 @@
 use rebound_engine::Time;
 use rebound_scenario::results::Cause;
 use rebound_server::valkey::{
-    Addr, CannotFailOver, HashSlot, NodeId, RedirectKind, ReplicationStatus, Role, VoteRefusal,
+    Addr, CannotFailOver, HashSlot, NodeId, RedirectKind, ReplicationStatus, VoteRefusal,
 };
 
 use crate::state::{RoleLogEntry, SlotAssignment};
@@ -52,9 +52,8 @@ pub enum RedirectLoopDiagnosis<'a> {
     Repeated(&'a [TrackedRedirect], Option<Time>),
     /// These nodes redirected to a node that had died.
     DeadTarget(Vec<NodeId>, RoleLogEntry),
-    /// Nodes of the chain changed their roles while the command was open. The role of its first
-    /// node when it was issued follows, if that is known.
-    RoleChanges(Vec<RoleLogEntry>, Option<Role>),
+    /// Nodes of the chain changed their roles while the command was open.
+    RoleChanges(Vec<RoleLogEntry>),
     /// Every redirecting node was a replica, and the first had led the client to the second.
     ReplicaChain,
     /// The slot was migrating away from this node. The target may have sent the client back.
@@ -67,8 +66,8 @@ pub enum RedirectLoopDiagnosis<'a> {
     LateNews(HashSlot, &'a TrackedRedirect, SlotOwner),
     /// Every redirect named the slot's owner, and this node took the slot meanwhile.
     SlotMoved(HashSlot, SlotOwner),
-    /// Nothing else is proven. Holds the last changes of role before the chain ended.
-    Unknown(Vec<RoleLogEntry>),
+    /// Nothing else is proven.
+    Unknown,
 }
 
 impl RedirectLoopDiagnosis<'_> {
@@ -87,7 +86,7 @@ impl RedirectLoopDiagnosis<'_> {
             RedirectLoopDiagnosis::LateNews(..) => Cause::LateNews,
             RedirectLoopDiagnosis::SlotMoved(..) => Cause::SlotMoved,
             RedirectLoopDiagnosis::DeadTarget(..) => Cause::DeadTarget,
-            RedirectLoopDiagnosis::Unknown(_) => Cause::UnknownRedirects,
+            RedirectLoopDiagnosis::Unknown => Cause::UnknownRedirects,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The reasons why a client's request cannot succeed at one instant.
 
 use rebound_client::CommandOutcome;
-use rebound_engine::{Duration, Time};
+use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::results::ReadOrWrite;
 use rebound_server::sentinel::SentinelId;
@@ -14,7 +14,7 @@ use super::knowledge::StaleKnowledge;
 use super::redirects::DiagnosedLeg;
 use super::sentinel::SentinelRefusal;
 use super::servers::{NodeCondition, ServerObstacle};
-use crate::state::{ReplicaOfSender, RoleLogEntry};
+use crate::state::ReplicaOfSender;
 
 /// The kind of obstacle in a phase of an outage.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -50,16 +50,11 @@ pub(crate) enum Obstacle {
     Delay(ClientActivity),
     /// The client was subscribed at this node, and got no messages.
     Undelivered(NodeId, DeliveryProblem),
-    /// The client waited for this node, and the run does not show why. The list has the latest
-    /// change of role in the shard, if there was one.
-    Unknown(NodeId, Vec<RoleLogEntry>),
+    /// The client waited for this node, and the run does not show why.
+    Unknown(NodeId),
 }
 
 impl Obstacle {
-    pub(crate) fn is_of_servers(&self) -> bool {
-        matches!(self, Obstacle::Servers(_) | Obstacle::Rejected(..))
-    }
-
     pub(crate) fn has_wrong_slot_map(&self) -> bool {
         matches!(
             self,
@@ -168,7 +163,6 @@ pub(crate) enum ClientActivity {
     /// Its library has failed this many commands without sending them.
     FailingUnsent(u64),
     FailedHandshake(HostId, ErrorKind),
-    OnlyHandshakes,
 }
 
 /// The reason why a client does not get through to a host that it rightly uses.
@@ -258,19 +252,11 @@ pub(crate) enum StayReason {
     UselessSlotMap,
     /// It has fetched a slot map with this command, which listed this former owner, or none.
     WrongSlotMap(CommandKind, Option<NodeId>),
-    /// The target of the redirect has no slots, so `CLUSTER SLOTS` does not list it.
-    UnlistedTarget(NodeId),
     NameLeadsThere(Addr),
     Lookup(Addr, LookupProblem),
-    KeptConnection {
-        name: Addr,
-        is_replica: bool,
-    },
+    /// Its connection is older than the last change of this name.
+    KeptConnection(Addr),
     IgnoresSwitches,
     SwitchNotReceived,
     SwitchNotApplied,
-    /// It asked no Sentinel for this long, between two dials of this one.
-    SentinelRedial(HostId, Duration),
-    IgnoresDemotion,
-    NoDiscovery,
 }

@@ -25,8 +25,6 @@ pub(crate) enum FinalBadState {
 pub(crate) enum OriginFact {
     FinalObstacle(ServerObstacle),
     Started(NodeId, Option<Addr>, Time),
-    /// A primary has restarted as a replica, in a deployment in which only its file decides that.
-    RestartedInOldRole(NodeId, Addr, Time),
     /// These nodes started as primaries, after their start scripts had dialled Sentinels in vain.
     ChoseThemselves(Vec<NodeId>),
     Reconfigured(NodeId, Option<Addr>, Time, ReplicaOfSender),
@@ -181,18 +179,6 @@ impl BadState<'_> {
             .then(|| OriginFact::Complaint(logged.clone()))
     }
 
-    /// Says that the former primary `node` has come back as a replica, if nothing chose that role.
-    fn restart_in_old_role(&self, node: NodeId) -> Option<OriginFact> {
-        let plan = &self.state.plan;
-        let node_state = self.state.node(node);
-        let at = node_state.history.reconfigured_at;
-
-        let is_manual = plan.sentinel.is_none() && plan.cluster.is_none();
-        let has_restarted = node_state.up && node_state.history.is_as_restarted && at >= self.since;
-        let primary = node_state.is.primary?;
-        (is_manual && has_restarted).then_some(OriginFact::RestartedInOldRole(node, primary, at))
-    }
-
     fn explain_no_primary(&self, node: NodeId, outages: &[DiagnosedOutage]) -> SummaryAndFacts {
         let state = &self.state;
         let node_state = state.node(node);
@@ -203,12 +189,11 @@ impl BadState<'_> {
             self.is_final && !phases.any(|(_, shown, _)| *shown == Obstacle::Servers(last.clone()))
         });
 
-        let began_with_demotion = node_state.history.demoted_at == Some(self.since);
-        let demotion = if began_with_demotion {
-            self.reconfiguration(node)
-        } else {
-            self.restart_in_old_role(node)
-        };
+        let history = node_state.history;
+        let has_restarted = node_state.up && history.is_as_restarted;
+        let has_become_replica = history.demoted_at == Some(self.since)
+            || (has_restarted && node_state.is.primary.is_some());
+        let demotion = has_become_replica.then(|| self.reconfiguration(node));
 
         let members: Vec<NodeId> = state
             .shard_members(node_state.shard)
@@ -216,7 +201,7 @@ impl BadState<'_> {
             .collect();
         let facts = [
             obstacle.map(OriginFact::FinalObstacle),
-            demotion,
+            demotion.flatten(),
             self.complaint(&members, true),
         ];
         (None, facts)

@@ -403,7 +403,7 @@ impl ServiceHistory {
             OwnName(..) | Repeated(..) | RoleChanges(..) | ReplicaChain | SlotMigration(..)
             | SetSlot(..) | SlotMoved(..) => Owner::Scenario,
             // For a while, no redirect could have led to a serving node.
-            Unknown(_)
+            Unknown
                 if self
                     .spans(demand, period)
                     .iter()
@@ -411,7 +411,7 @@ impl ServiceHistory {
             {
                 Owner::Scenario
             }
-            Unknown(_) => Owner::Unknown,
+            Unknown => Owner::Unknown,
         }
     }
 

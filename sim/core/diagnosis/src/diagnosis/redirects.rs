@@ -93,8 +93,8 @@ pub(crate) enum LegReason {
     Replica(Option<Time>),
     NotImporting,
     WithoutAsking,
-    /// It was a primary, and so named the owner in its slot map.
-    SlotMap,
+    /// It was a primary, and no migration explains the redirect.
+    Unstated,
 }
 
 /// One redirect of a loop.
@@ -121,7 +121,7 @@ impl DeploymentState {
             reason: match leg.role {
                 _ if leg.is_ask => LegReason::Migrating,
                 Role::Replica => LegReason::Replica(self.node(leg.from).history.demoted_at),
-                Role::Primary if !previous.is_ask => LegReason::SlotMap,
+                Role::Primary if !previous.is_ask => LegReason::Unstated,
                 Role::Primary if previous.with_asking => LegReason::NotImporting,
                 Role::Primary => LegReason::WithoutAsking,
             },

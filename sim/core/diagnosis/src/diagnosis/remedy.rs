@@ -136,10 +136,10 @@ fn remedy_for_staying(
         }),
         (_, Some(OldSlotMap(_))) => Some(RefreshSlotMap),
         (_, Some(IgnoresSwitches | SwitchNotReceived | SwitchNotApplied)) => Some(AskSentinelAgain),
-        (Some(failure), Some(KeptConnection { .. })) if failure.is_error("READONLY") => {
+        (Some(failure), Some(KeptConnection(_))) if failure.is_error("READONLY") => {
             Some(ReconnectOnReadonly)
         }
-        (_, Some(KeptConnection { .. })) => Some(Reconnect),
+        (_, Some(KeptConnection(_))) => Some(Reconnect),
         (Some(failure), None) if failure.is_error("READONLY") => Some(FindPrimary),
         (Some(AttemptFailure::NotAccepted(_)), None) => Some(SetTimeout),
         _ => None,

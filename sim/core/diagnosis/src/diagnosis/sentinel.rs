@@ -21,6 +21,8 @@ pub(crate) enum SentinelStage {
     /// Too few Sentinels have an unanswered PING, which starts `down-after-milliseconds`.
     NotPinged,
     NotMarkedDown,
+    /// `down-after-milliseconds` is running on a quorum of the Sentinels.
+    TimingOut,
     AwaitingReports,
     Tilt(Option<SentinelStall>),
     Electing(Option<ElectionHandicap>),
@@ -182,8 +184,9 @@ impl DeploymentState {
 
         match last_abort {
             _ if all < quorum => SentinelStage::ImpossibleQuorum,
-            _ if running < quorum => SentinelStage::BelowQuorum { running },
+            // No quorum lets a minority elect a leader.
             _ if running <= all / 2 => SentinelStage::BelowMajority { running },
+            _ if running < quorum => SentinelStage::BelowQuorum { running },
             _ if watchers.is_empty() => SentinelStage::Unmonitored,
             Some((SentinelEvent::NoGoodReplica, _, leader)) => {
                 let leader_plan = self.plan.sentinel_plan(leader);

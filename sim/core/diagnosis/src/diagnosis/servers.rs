@@ -29,6 +29,17 @@ pub(crate) enum ServerObstacle {
     Unknown,
 }
 
+impl ServerObstacle {
+    /// Returns whether a cluster has too few running primaries to replace this one.
+    pub(crate) fn lacks_voters(&self) -> bool {
+        use {ClusterStage::TooFewVoters, FailoverStage::Cluster};
+        matches!(
+            self,
+            Self::Unavailable(_, _, Some(Cluster(TooFewVoters { .. })))
+        )
+    }
+}
+
 /// The reason why a node does not answer.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum NodeCondition {

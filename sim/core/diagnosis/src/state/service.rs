@@ -29,7 +29,7 @@ use super::reconfiguration::REPLY_DELAY;
 use super::setslot_waits::SetSlotWaits;
 use super::stalls::StallHistory;
 use super::{DeploymentState, ProcessState, SlotAssignment};
-use crate::events::{Annotation, Event, FailureKind, FaultKind, Record};
+use crate::events::{Annotation, ErrorTexts, Event, FailureKind, FaultKind, Record};
 
 /// The time that a correct client may take to act on a change. It covers one backoff and one
 /// refresh of the topology: the default backoff of ioredis, for example, grows to two seconds.
@@ -79,15 +79,6 @@ impl Demand {
         }
         self
     }
-}
-
-/// The reason why the target of a redirect did not serve the command.
-#[derive(Copy, Clone)]
-pub enum TargetObstacle {
-    /// A fault had cut or stalled the client's path to it.
-    PathFault(NodeId),
-    ClusterDown(NodeId),
-    Down(NodeId),
 }
 
 /// The successive values of one variable. It has its default before the first.
@@ -168,6 +159,7 @@ pub struct ServiceHistory {
     pub(crate) has_node_died: bool,
     pub(crate) elections: ElectionHistory,
     pub(crate) impositions: Impositions,
+    pub error_texts: ErrorTexts,
     pub(crate) stalls: StallHistory,
     pub(crate) leftover_pauses: LeftoverPauses,
     pub(crate) denials: DenialHistory,
@@ -194,6 +186,7 @@ impl ServiceHistory {
             has_node_died: false,
             elections: ElectionHistory::default(),
             impositions: Impositions::new(plan),
+            error_texts: ErrorTexts::default(),
             stalls: StallHistory::default(),
             leftover_pauses: LeftoverPauses::default(),
             denials: DenialHistory::default(),
@@ -294,6 +287,7 @@ impl ServiceHistory {
     pub fn annotate(&mut self, now: Time, host: HostId, annotation: &Annotation) {
         self.disturb_if(matches!(annotation, Annotation::DiskFaultBegins(_)), now);
         self.impositions.annotate(now, annotation);
+        self.error_texts.observe(annotation);
 
         if let Annotation::OutdatedAck(replica) = *annotation {
             self.on_outdated_ack(now, host, replica);
@@ -611,27 +605,6 @@ impl ServiceHistory {
         let path = (self.state.plan.client_host(client), host);
         !self.is_degraded(path, time)
             && (self.path_faults.get(&path)).is_none_or(|faults| faults.at(time) == 0)
-    }
-
-    /// Returns the reason why a running node could not serve a client that was redirected to it.
-    pub fn target_obstacle(
-        &self,
-        client: ClientId,
-        id: NodeId,
-        time: Time,
-    ) -> Option<TargetObstacle> {
-        let plan = &self.state.plan;
-        let path = (plan.client_host(client), plan.node_host(id));
-        let faults = self.path_faults.get(&path);
-        let node = self.node(id, time);
-
-        if faults.is_some_and(|faults| faults.at(time) > 0) {
-            Some(TargetObstacle::PathFault(id))
-        } else if node.answers && node.is_cluster_down {
-            Some(TargetObstacle::ClusterDown(id))
-        } else {
-            None
-        }
     }
 
     /// Returns whether a node answers a client promptly, with anything.

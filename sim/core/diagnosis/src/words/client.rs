@@ -21,7 +21,7 @@ use crate::state::ReplicaOfSender;
 
 fn unanswered_wait(name: &str, awaited: &str, lacks_timeout: bool) -> PhaseClause {
     let why = only_if(lacks_timeout, ", because it has no timeout");
-    clause!("{name} waited for {awaited}{why}").governed_by(GoverningSetting::CommandTimeout)
+    clause!("{name} waited for {awaited}{why}")
 }
 
 impl Wording<'_> {
@@ -34,26 +34,19 @@ impl Wording<'_> {
             },
             Obstacle::Loop(commands, legs) => {
                 let reasons: Vec<_> = legs.iter().map(|leg| self.leg(name, leg)).collect();
-                let reuses = |leg: &DiagnosedLeg| leg.detour.iter().any(|(end, _)| end.is_reused);
-                let redirects_to_itself =
-                    self.0.cluster.is_some() && matches!(&legs[..], [leg] if reuses(leg));
-                PhaseClause {
-                    text: count(*commands, "command") + " looped: " + &reasons.join("; "),
-                    setting: redirects_to_itself.then_some(GoverningSetting::OwnAddress),
-                }
+                let commands = count(*commands, "command");
+                clause!("{commands} looped: {}", reasons.join("; "))
             }
             Obstacle::Lookup(address, problem) => self.lookup(*address, *problem),
             Obstacle::Stale(staleness) => self.staleness(name, staleness),
             Obstacle::Unreachable(problem) => self.path_problem(name, problem),
             Obstacle::Delay(activity) => self.activity(name, activity),
             Obstacle::Undelivered(id, problem) => self.delivery_problem(name, *id, *problem),
-            Obstacle::Unknown(id, nearby) => {
-                let nearby = self
-                    .role_changes(nearby)
-                    .map(|text| format!(", after {text}"));
-                let node = self.node(*id);
-                let nearby = nearby.unwrap_or_default();
-                clause!("{name} waited for {node}, for an unknown reason{nearby}")
+            Obstacle::Unknown(id) => {
+                clause!(
+                    "{name} waited for {}, for an unknown reason",
+                    self.node(*id)
+                )
             }
         }
     }
@@ -96,7 +89,9 @@ impl Wording<'_> {
             Looped(_) => "a redirect loop".to_owned(),
             Unsent => "a command failed".to_owned(),
         };
-        predicate + only_if(attempts > 1, &format!(" {}", times(attempts)))
+        // The exchange of a real client has the count, and a phase would give a second one.
+        let is_counted = attempts > 1 && self.0.visit.is_none();
+        predicate + only_if(is_counted, &format!(" {}", times(attempts)))
     }
 
     fn failure(self, failure: &AttemptFailure, attempts: u64) -> String {
@@ -122,7 +117,10 @@ impl Wording<'_> {
         match *activity {
             Idle => clause!("{name} had not sent its next command"),
             IdleAfter(ref last) => {
-                clause!("{name} had sent nothing since {}", self.failure(last, 1))
+                clause!(
+                    "{name} had sent no such request since {}",
+                    self.failure(last, 1)
+                )
             }
             NoDemand(kind) | ThinkTime(kind) => match kind {
                 ReadOrWrite::Read => clause!("{name} had nothing to read there"),
@@ -140,14 +138,12 @@ impl Wording<'_> {
             FetchingSlotMap => clause!("{name} was fetching a slot map"),
             AskingSentinels => clause!("{name} was asking the Sentinels for the primary"),
             SentinelBackoff => clause!("{name} waited before it asked the Sentinels again"),
-            RedirectBackoff => clause!("{name} waited before following a redirect")
-                .governed_by(GoverningSetting::RedirectDelay),
+            RedirectBackoff => clause!("{name} waited before following a redirect"),
             RetryBackoff => clause!("{name} waited before it retried"),
             DialBackoff(id) => clause!(
                 "{name} waited before it connected to {} again",
                 self.node(id)
-            )
-            .governed_by(GoverningSetting::DialBackoff),
+            ),
             InTransaction => clause!("{name} waited for its transaction to end"),
             FailingUnsent(commands) => clause!(
                 "the library of {name} failed {} that it had not sent",
@@ -158,15 +154,12 @@ impl Wording<'_> {
                 self.host(host),
                 error_name(error)
             ),
-            OnlyHandshakes => {
-                clause!("{name} was only setting up connections or asking about the servers")
-            }
         }
     }
 
     fn path_problem(self, name: &str, problem: &PathProblem) -> PhaseClause {
         use PathProblem::*;
-        const LOSS: &str = "over a path with packet loss, where TCP must resend lost segments";
+        const LOSS: &str = "over a path with packet loss";
         match *problem {
             NoSentinel => clause!("{name} could reach no Sentinel"),
             NoHealthyBackend(proxy, primary) => self.missing_backend(proxy, primary),
@@ -187,8 +180,7 @@ impl Wording<'_> {
             MissedDial(id) => clause!(
                 "{name} waited for a connection attempt that {} had missed",
                 self.node(id)
-            )
-            .governed_by(GoverningSetting::DialTimeout),
+            ),
             Retransmitting { to, lacks_timeout } => {
                 let awaited = format!("TCP to resume with {}", self.node(to));
                 unanswered_wait(name, &awaited, lacks_timeout)
@@ -227,8 +219,7 @@ impl Wording<'_> {
         match *staleness {
             Searching => clause!("{name} was looking for the primary"),
             Misled(ref advice) => self.advice(advice),
-            DiallingSilent(old) => clause!("{name} was still connecting to {}", silent(old))
-                .governed_by(GoverningSetting::DialTimeout),
+            DiallingSilent(old) => clause!("{name} was still connecting to {}", silent(old)),
             AwaitingSilent { old, lacks_timeout } => {
                 unanswered_wait(name, &silent(old), lacks_timeout)
             }
@@ -308,41 +299,20 @@ impl Wording<'_> {
             Misled(ref advice) => self.advice(advice).after(": "),
             NotAskedAgain(knowledge) => self.stale_knowledge(knowledge),
             OldSlotMap(ignored) => old_slot_map(ignored).after(", and"),
-            UselessSlotMap => clause!(", although it had fetched another slot map")
-                .governed_by(GoverningSetting::SlotMapPeriod),
+            UselessSlotMap => clause!(", although it had fetched another slot map"),
             WrongSlotMap(command, owner) => clause!(
                 ": it had fetched the slot map again, but {}",
                 self.wrong_slot_map(command, owner)
             ),
-            UnlistedTarget(id) => {
-                clause!(": {} had no slots, so it was in no slot map", self.node(id))
-            }
             NameLeadsThere(name) => clause!(": the name {} still led to {old}", host(name)),
             Lookup(name, problem) => self.lookup(name, problem).after(": "),
-            KeptConnection { name, is_replica } => clause!(
+            KeptConnection(name) => clause!(
                 ": it kept its connection to {old}, although {} led elsewhere",
                 host(name)
-            )
-            .governed_by(if is_replica {
-                GoverningSetting::OnReadonly
-            } else {
-                GoverningSetting::OnTimeout
-            }),
-            IgnoresSwitches => clause!(": this client does not listen for +switch-master")
-                .governed_by(GoverningSetting::OnSwitch),
+            ),
+            IgnoresSwitches => clause!(": this client does not listen for +switch-master"),
             SwitchNotReceived => clause!(": no +switch-master to the new primary had reached it"),
-            SwitchNotApplied => clause!(", and had not acted on a +switch-master")
-                .governed_by(GoverningSetting::OnSwitch),
-            SentinelRedial(sentinel, wait) => clause!(
-                ": its refresh of the primary waited {} to redial {}",
-                short_span(wait.as_nanos()),
-                self.host(sentinel)
-            )
-            .governed_by(GoverningSetting::DialBackoff),
-            IgnoresDemotion => {
-                clause!(": {old} was a replica").governed_by(GoverningSetting::OnReadonly)
-            }
-            NoDiscovery => clause!(": nothing told it of the new primary"),
+            SwitchNotApplied => clause!(", and had not acted on a +switch-master"),
         }
     }
 
@@ -401,7 +371,7 @@ impl Wording<'_> {
             LegReason::WithoutAsking => {
                 format!("{node} got the command without ASKING, and {answer}")
             }
-            LegReason::SlotMap => format!("{node} {answer}, the owner in its own slot map"),
+            LegReason::Unstated => format!("{node} {answer}"),
         };
 
         let Some((arrival, target)) = &diagnosed.detour else {
@@ -432,5 +402,4 @@ fn old_slot_map(ignored: Option<CommandOutcome>) -> PhaseClause {
     });
     clause!(" kept its old slot map")
         .with_detail(events.map(|events| format!("this client does not refresh it after {events}")))
-        .governed_by(GoverningSetting::SlotMapPeriod)
 }

@@ -3,7 +3,7 @@
 use rebound_engine::Time;
 use rebound_scenario::scenario::wire_evidence::{AskingPlace, HopRoute, ObservedHop};
 use rebound_server::text::grouped;
-use rebound_server::valkey::{HashSlot, NodeId, Role};
+use rebound_server::valkey::{HashSlot, NodeId};
 
 use super::phrases::{count, count_votes, join_nodes};
 use super::{Wording, only_if};
@@ -12,47 +12,20 @@ use crate::diagnosis::findings::{
 };
 use crate::diagnosis::unsettled::UnsettledRoles;
 use crate::state::SlotAssignment;
-use crate::state::service::TargetObstacle;
 use crate::state::setslot_waits::SetSlotWait;
 
 impl Wording<'_> {
-    /// Describes the path of a chain and its diagnosis.
-    pub fn redirect_chain(
-        self,
-        hops: &[TrackedRedirect],
-        why: &RedirectLoopDiagnosis,
-        obstacle: Option<TargetObstacle>,
-    ) -> String {
-        let mut text = self.redirect_count(hops);
-
-        // The other diagnoses name a dead target themselves, if it matters.
-        let is_migration = matches!(why, RedirectLoopDiagnosis::SlotMigration(..));
-        let obstacle =
-            obstacle.filter(|found| is_migration || !matches!(found, TargetObstacle::Down(_)));
-
-        if obstacle.is_none() || !matches!(why, RedirectLoopDiagnosis::Unknown(_)) {
-            text += &format!(" {}.", self.redirect_cause(hops, why));
-        }
-        match obstacle {
-            Some(TargetObstacle::PathFault(target)) => {
-                text + &format!(
-                    " A fault kept the client from reaching {}.",
-                    self.node(target)
-                )
-            }
-            Some(TargetObstacle::ClusterDown(target)) => {
-                let target = self.node(target);
-                text + &format!(" The target {target} considered the cluster down (CLUSTERDOWN).")
-            }
-            Some(TargetObstacle::Down(target)) => {
-                text + &format!(" The target {} was down.", self.node(target))
-            }
-            None => text,
+    /// Describes the path of a chain, and its diagnosis if that is known.
+    pub fn redirect_chain(self, hops: &[TrackedRedirect], why: &RedirectLoopDiagnosis) -> String {
+        let count = self.redirect_count(hops);
+        match self.redirect_cause(hops, why) {
+            Some(cause) => format!("{count} {cause}."),
+            None => count,
         }
     }
 
     /// Describes the length and the path of a chain.
-    pub fn redirect_count(self, hops: &[TrackedRedirect]) -> String {
+    fn redirect_count(self, hops: &[TrackedRedirect]) -> String {
         format!(
             "The command got {} redirects in a row ({}).",
             grouped(hops.len() as u64),
@@ -157,12 +130,16 @@ impl Wording<'_> {
         }
     }
 
-    fn redirect_cause(self, hops: &[TrackedRedirect], why: &RedirectLoopDiagnosis) -> String {
+    fn redirect_cause(
+        self,
+        hops: &[TrackedRedirect],
+        why: &RedirectLoopDiagnosis,
+    ) -> Option<String> {
         use RedirectLoopDiagnosis::*;
         let names = self.0.names().quoted();
         let down_since = |at| format!(", which had been down since {at}");
 
-        match *why {
+        Some(match *why {
             OwnName(hop, elsewhere) => {
                 let from = self.node(hop.from);
                 let name = names.address(hop.to);
@@ -194,11 +171,7 @@ impl Wording<'_> {
                 let target = self.node(death.node);
                 format!("{senders} redirected to {target}{}", down_since(death.at))
             }
-            RoleChanges(ref changes, role) => format!(
-                "{}. Meanwhile {}",
-                self.first_node(hops[0].from, role),
-                self.role_changes(changes).unwrap_or_default()
-            ),
+            RoleChanges(ref changes) => format!("Meanwhile {}", self.role_changes(changes)),
             ReplicaChain => format!(
                 "{} still followed {}, which was a replica itself",
                 self.node(hops[0].from),
@@ -245,23 +218,8 @@ impl Wording<'_> {
                 only_if(owner.by_set_slot, " with CLUSTER SETSLOT"),
                 owner.since
             ),
-            Unknown(ref nearby) => match self.role_changes(nearby) {
-                Some(changes) => {
-                    format!("The cause is unknown. Before the last redirect, {changes}")
-                }
-                None => "The cause is unknown. No node had changed its role".to_owned(),
-            },
-        }
-    }
-
-    /// Introduces the first node of a chain, with its `role` when the command was issued.
-    fn first_node(self, id: NodeId, role: Option<Role>) -> String {
-        let first = self.node(id);
-        match role {
-            Some(Role::Replica) => format!("The client first asked {first}, a replica"),
-            Some(Role::Primary) => format!("{first} was the primary when the command was issued"),
-            None => format!("The first redirect came from {first}"),
-        }
+            Unknown => return None,
+        })
     }
 
     /// Says how a `CLUSTER SETSLOT` made a redirect lead to another node than the slot's owner.

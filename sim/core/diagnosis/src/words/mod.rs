@@ -14,7 +14,6 @@ use rebound_scenario::scenario::{Plan, QuotedName};
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::{Addr, NodeId};
 
-pub(crate) use self::phrases::round_span;
 pub use self::phrases::{count, count_votes, join_nodes, join_with_and, short_span, times};
 use crate::governing::GoverningSetting;
 use crate::state::{RoleLogEntry, RoleTransition};
@@ -83,7 +82,7 @@ impl Wording<'_> {
         join_nodes(&names)
     }
 
-    fn role_changes(self, entries: &[RoleLogEntry]) -> Option<String> {
+    fn role_changes(self, entries: &[RoleLogEntry]) -> String {
         let changes = entries.iter().map(|entry| {
             let became = match entry.became {
                 RoleTransition::Primary => "became a primary",
@@ -93,6 +92,6 @@ impl Wording<'_> {
             };
             format!("{} {became} at {}", self.node(entry.node), entry.at)
         });
-        (!entries.is_empty()).then(|| join_with_and(&changes.collect::<Vec<_>>()))
+        join_with_and(&changes.collect::<Vec<_>>())
     }
 }

@@ -31,11 +31,6 @@ impl Wording<'_> {
         match *fact {
             FinalObstacle(ref why) => format!("At the end, {}.", self.server_obstacle(why).text),
             Started(id, to, at) => format!("{} started as {}.", self.node(id), role(to, at)),
-            RestartedInOldRole(id, to, at) => format!(
-                "{} restarted in its old role, as {}.",
-                self.node(id),
-                role(Some(to), at)
-            ),
             ChoseThemselves(ref nodes) => {
                 let (plural, subject) = if nodes.len() > 1 {
                     ("s", "each")

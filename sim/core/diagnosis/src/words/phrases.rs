@@ -10,14 +10,9 @@ pub fn count(n: u64, one: &str) -> String {
 
 /// Formats a duration with three significant digits.
 pub fn short_span(nanos: u64) -> String {
-    round_span(nanos).to_string()
-}
-
-/// Rounds a duration to three significant digits.
-pub(crate) fn round_span(nanos: u64) -> Duration {
     let digits = nanos.max(1).ilog10();
     let step = 10_u64.pow(digits.saturating_sub(2));
-    Duration((nanos.saturating_add(step / 2)) / step * step)
+    Duration((nanos.saturating_add(step / 2)) / step * step).to_string()
 }
 
 /// Formats a number of occurrences.

@@ -86,7 +86,6 @@ impl Wording<'_> {
             FailoverStage::Manual => clause!("no replica had been promoted"),
             FailoverStage::LoadingCountsAsAlive => {
                 clause!("Sentinel counts a loading primary as alive")
-                    .governed_by(GoverningSetting::MasterRebootDownAfterPeriod)
             }
             FailoverStage::Cluster(stage) => self.cluster_stage(stage),
             FailoverStage::Sentinel(stage, refusal) => (self.sentinel_stage(stage))
@@ -111,14 +110,12 @@ impl Wording<'_> {
             .governed_by(GoverningSetting::FailoverPauseLimit),
             WritePause::ManualFailover(id) => {
                 clause!("for the manual failover of {}", self.node(id))
-                    .governed_by(GoverningSetting::ClusterManualFailoverTimeout)
             }
             WritePause::Leftover => clause!(
                 "for a manual failover that had already ended: Redis lifts that pause only since \
                  6.2.8"
             ),
-            WritePause::Shutdown => clause!("to let its replicas catch up before it shut down")
-                .governed_by(GoverningSetting::ShutdownTimeout),
+            WritePause::Shutdown => clause!("to let its replicas catch up before it shut down"),
             WritePause::ClientPause => clause!("for CLIENT PAUSE"),
         }
     }
@@ -127,15 +124,16 @@ impl Wording<'_> {
         use ClusterDownReason::*;
         let because = |why: &str| clause!(" answered CLUSTERDOWN, because {why}");
         match reason {
-            LostVolume => clause!(" had no volume, and had started with a new ID and no slots")
-                .governed_by(GoverningSetting::Persistence),
+            LostVolume => clause!(" had no volume, and had started with a new ID and no slots"),
             JustStarted => clause!(" had just started, and waited for news of a failover"),
+            // Without a majority, the cluster is down whatever coverage it requires.
+            Uncovered(Some(owner)) if owner.lacks_voters() => {
+                because(&self.server_obstacle(owner).text)
+            }
             Uncovered(Some(owner)) => because(&self.server_obstacle(owner).text)
                 .governed_by(GoverningSetting::ClusterRequireFullCoverage),
-            Uncovered(None) => because("it knew no working owner of some slots")
-                .governed_by(GoverningSetting::ClusterRequireFullCoverage),
-            Minority => because("it had lost a majority of the primaries")
-                .governed_by(GoverningSetting::ClusterNodeTimeout),
+            Uncovered(None) => because("it knew no working owner of some slots"),
+            Minority => because("it had lost a majority of the primaries"),
         }
     }
 
@@ -170,12 +168,12 @@ impl Wording<'_> {
                 clause!("enough primaries had timed out, but had not yet agreed on its failure")
             }
             Delaying(id) => clause!("{} was waiting out its election delay", self.node(id)),
-            NotMarkedFailed => clause!("the other primaries had not yet marked it as failed")
+            NotMarkedFailed => clause!("the other primaries had not marked it as failed"),
+            TimingOut => clause!("the other primaries had not yet marked it as failed")
                 .governed_by(GoverningSetting::ClusterNodeTimeout),
             NotStarted(id) => clause!("{} had not started an election yet", self.node(id)),
             Standing(id) => clause!("{} was standing for election", self.node(id)),
-            Lost(id) => clause!("{} had not won its last election", self.node(id))
-                .governed_by(GoverningSetting::ClusterNodeTimeout),
+            Lost(id) => clause!("{} had not won its last election", self.node(id)),
             SplitVote(epoch, ref results, needed) => {
                 let (names, votes): (Vec<_>, Vec<_>) = results
                     .iter()
@@ -186,14 +184,12 @@ impl Wording<'_> {
                 clause!(
                     "{names} stood in epoch {epoch}, and got {votes} of the {needed} votes needed"
                 )
-                .governed_by(GoverningSetting::ClusterNodeTimeout)
             }
             Refused(id, (voter, why)) => {
                 let name = self.node(id);
                 let voter = self.node(voter);
                 let why = why.describe();
                 clause!("{voter} had refused to vote for {name}, because {why}")
-                    .governed_by(GoverningSetting::ClusterNodeTimeout)
             }
             Barred(id, why) => barred(id, why, "had no recent data"),
             Resyncing(id, why) => barred(id, why, "had not finished a full resync"),
@@ -201,6 +197,7 @@ impl Wording<'_> {
     }
 
     fn sentinel_stage(self, stage: &SentinelStage) -> PhaseClause {
+        use ElectionHandicap::{CutOff, StaleIds};
         use SentinelStage::*;
         let all = self.0.sentinels().count();
         let quorum = self.0.lowest_quorum();
@@ -221,7 +218,8 @@ impl Wording<'_> {
             BelowMajority { running } => clause!("{}, too few to elect a leader", only(running)),
             Unmonitored => clause!("no Sentinel monitored it as the primary"),
             NotPinged => clause!("too few Sentinels had started their timeout"),
-            NotMarkedDown => clause!("too few Sentinels had marked it down")
+            NotMarkedDown => clause!("too few Sentinels considered it down"),
+            TimingOut => clause!("too few Sentinels had marked it down")
                 .governed_by(GoverningSetting::DownAfterMilliseconds),
             AwaitingReports => {
                 clause!("enough Sentinels had marked it down, but lacked each other's reports")
@@ -236,6 +234,10 @@ impl Wording<'_> {
             Electing(handicap) => {
                 clause!("the Sentinels were electing a leader").with_detail(self.handicap(handicap))
             }
+            // Such a handicap defeats any attempt, however soon it begins.
+            NotElected(handicap @ Some(CutOff(_) | StaleIds { .. })) => {
+                clause!("the Sentinels had elected no leader").with_detail(self.handicap(handicap))
+            }
             NotElected(handicap) => {
                 clause!("the Sentinels had elected no leader, and waited before the next attempt")
                     .with_detail(self.handicap(handicap))
@@ -249,7 +251,6 @@ impl Wording<'_> {
                 .governed_by(GoverningSetting::ReplicaPriority),
             OutdatedReplicas => {
                 clause!("its replicas had been disconnected for too long to be promoted")
-                    .governed_by(GoverningSetting::DownAfterMilliseconds)
             }
             NoGoodReplica(leader, ref objections) => {
                 let reasons = objections.iter().map(|(id, why)| self.objection(*id, *why));
@@ -263,8 +264,7 @@ impl Wording<'_> {
             ChosenReplicaIsDown(id) => clause!(
                 "Sentinel waited for {}, the replica that it had chosen",
                 self.node(id)
-            )
-            .governed_by(GoverningSetting::FailoverTimeout),
+            ),
         }
     }
 

@@ -1,9 +1,10 @@
-//! The `bounce` check: a command was redirected more often than `max_hops` times in a row.
+//! The `bounce` check: a command was redirected, or forwarded, more than `max_hops` times in a row.
 
 use std::sync::Arc;
 
 use super::chains::{RedirectChain, TrackedRedirect};
 use super::event_kind::{EventKind, EventKinds};
+use super::forwards::{ForwardChain, ForwardChains, observe_forward};
 use super::redirects::RedirectChainAnalysis;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
@@ -11,7 +12,7 @@ use rebound_client::{ClientEvent, ClientId};
 use rebound_diagnosis::words::Wording;
 use rebound_engine::Time;
 use rebound_scenario::results::{
-    BouncedClient, Cause, CommandFate, RedirectChainHop, RedirectEndpoints,
+    BouncedClient, Cause, CommandFate, Owner, RedirectChainHop, RedirectEndpoints,
 };
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::wire_evidence::HopRoute;
@@ -21,6 +22,7 @@ pub(super) struct BounceCheck {
     max_hops: u32,
     /// Indexed by client. It ends at the last bounced one, so a clean run allocates nothing.
     clients: Vec<ClientBounceTally>,
+    forwards: ForwardChains,
 }
 
 /// The totals of one client's bounced commands.
@@ -42,34 +44,47 @@ impl ClientBounceTally {
 }
 
 impl Check for BounceCheck {
-    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended, EventKind::ForwardGate]);
 
     fn new(plan: &Plan) -> BounceCheck {
         BounceCheck {
             max_hops: plan.checks.bounce.max_hops,
             clients: Vec::new(),
+            forwards: ForwardChains::new(),
         }
     }
 
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
-        if let Event::Client(
+        let Event::Client(
             client,
             ClientEvent::Ended {
+                command,
                 hops,
                 took,
                 outcome,
                 ..
             },
         ) = event
-            && *hops > 0
+        else {
+            return observe_forward(&mut self.forwards, now, event, &state.plan, self.max_hops);
+        };
+        let fate = || {
+            outcome
+                .code()
+                .map_or(CommandFate::Served, CommandFate::Failed)
+        };
+
+        if *hops > 0
             && let Some(chain) = state.chains.ended()
         {
             let issued = Time(now.0 - took.0);
-            let fate = outcome
-                .code()
-                .map_or(CommandFate::Served, CommandFate::Failed);
-            self.judge(now, (*client, chain), Some(issued), fate, state, findings);
+            self.judge(now, (*client, chain), Some(issued), fate(), state, findings);
+        }
+        if !self.forwards.is_empty()
+            && let Some(chain) = self.forwards.remove(&(*client, *command))
+        {
+            self.judge_forwards(now, (*client, *command), &chain, fate(), state, findings);
         }
     }
 
@@ -83,6 +98,10 @@ impl Check for BounceCheck {
                 state,
                 findings,
             );
+        }
+        for (command, chain) in std::mem::take(&mut self.forwards) {
+            let fate = CommandFate::Unfinished;
+            self.judge_forwards(ending.at, command, &chain, fate, state, findings);
         }
     }
 }
@@ -108,8 +127,8 @@ impl BounceCheck {
             .collect()
     }
 
-    /// Counts a bounced command, in a time that does not depend on the number of its `hops`.
-    fn count(&mut self, client: ClientId, hops: &[TrackedRedirect]) {
+    /// Counts a bounced command, whose `hops` took place from `since` to `until`.
+    fn count(&mut self, client: ClientId, hops: usize, since: Time, until: Time) {
         let index = client.0 as usize;
         if self.clients.len() <= index {
             self.clients.resize(index + 1, ClientBounceTally::EMPTY);
@@ -118,9 +137,34 @@ impl BounceCheck {
         // A client's concurrent commands can end in any order.
         let tally = &mut self.clients[index];
         tally.commands += 1;
-        tally.max_chain = tally.max_chain.max(hops.len());
-        tally.since = tally.since.min(hops[0].at);
-        tally.until = tally.until.max(hops[hops.len() - 1].at);
+        tally.max_chain = tally.max_chain.max(hops);
+        tally.since = tally.since.min(since);
+        tally.until = tally.until.max(until);
+    }
+
+    /// Reports a command that nodes have forwarded too often.
+    #[cold]
+    fn judge_forwards(
+        &mut self,
+        at: Time,
+        (client, number): (ClientId, u32),
+        chain: &ForwardChain,
+        fate: CommandFate,
+        state: &CheckState,
+        findings: &mut Findings,
+    ) {
+        if chain.hops <= self.max_hops {
+            return;
+        }
+        self.count(client, chain.hops as usize, chain.since, chain.until);
+
+        let cause = Cause::Forwarded;
+        findings.mark_affected(cause, client);
+        findings.add_with_fate(cause, Owner::Servers, Some(fate), || {
+            let why = chain.describe(&state.plan);
+            let found = RawFinding::of_command(cause, at, (client, number, chain.kind), why);
+            found.about_node(chain.nodes[0]).during(chain.since, at)
+        });
     }
 
     /// Reports `chain` if it is too long. `issued` is `None` if the command is unfinished.
@@ -136,7 +180,8 @@ impl BounceCheck {
         if !chain.is_longer_than(self.max_hops) {
             return;
         }
-        self.count(client, &chain.hops);
+        let hops = &chain.hops;
+        self.count(client, hops.len(), hops[0].at, hops[hops.len() - 1].at);
 
         let redirects = RedirectChainAnalysis {
             state,
@@ -158,19 +203,7 @@ impl BounceCheck {
             }
 
             let wording = Wording(&state.plan);
-            let obstacle = redirects.target_obstacle(client);
-
-            // The servers' state explains no chain that a real client's own state has begun.
-            let recording = state.plan.visit.as_ref();
-            let first_redirect = recording
-                .and_then(|clients| clients.first_explained_redirect(client, chain.command));
-            let mut why = match first_redirect {
-                Some(redirect) if cause == Cause::UnknownRedirects && obstacle.is_none() => {
-                    let reason = wording.redirect_reason(&redirect, None);
-                    format!("{} {reason}", wording.redirect_count(&path))
-                }
-                Some(_) | None => wording.redirect_chain(&path, &reason, obstacle),
-            };
+            let mut why = wording.redirect_chain(&path, &reason);
             if let Some((wait, at)) = redirects.unapplied_setslot() {
                 why += &wording.unapplied_setslot(wait, at);
             }

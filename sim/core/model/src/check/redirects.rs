@@ -3,10 +3,8 @@
 use super::CheckState;
 use super::chains::TrackedRedirect;
 use super::role_log::{RoleLogEntry, RoleTransition};
-use rebound_client::ClientId;
 use rebound_diagnosis::diagnosis::findings::{RedirectLoopDiagnosis, SlotOwner};
 use rebound_diagnosis::state::SlotAssignment;
-use rebound_diagnosis::state::service::TargetObstacle;
 use rebound_diagnosis::state::setslot_waits::SetSlotWait;
 use rebound_engine::{Duration, Time};
 use rebound_server::valkey::{ClusterEvent, FailoverState, HashSlot, NodeId, RedirectKind, Role};
@@ -61,23 +59,6 @@ impl<'a> RedirectChainAnalysis<'a> {
         (last.became == RoleTransition::Dead).then_some(*last)
     }
 
-    /// Returns the reason why the next redirect came from another node than the previous one had named.
-    pub(super) fn target_obstacle(&self, client: ClientId) -> Option<TargetObstacle> {
-        let mut missed = self.hops.windows(2).filter_map(|pair| {
-            let target = self.target(&pair[0]).filter(|node| *node != pair[1].from)?;
-            Some((&pair[0], target))
-        });
-        let service = &self.state.service;
-        let of_service = missed
-            .clone()
-            .find_map(|(hop, target)| service.target_obstacle(client, target, hop.at));
-
-        of_service.or_else(|| {
-            let (_, target) = missed.find(|(hop, _)| self.death_of_target(hop).is_some())?;
-            Some(TargetObstacle::Down(target))
-        })
-    }
-
     /// Returns a `CLUSTER SETSLOT` that a node of the chain had not applied for want of its replicas,
     /// and the time at which the client sent that node the command.
     pub(super) fn unapplied_setslot(&self) -> Option<(&'a SetSlotWait, Time)> {
@@ -108,19 +89,11 @@ impl<'a> RedirectChainAnalysis<'a> {
         Some(RedirectLoopDiagnosis::DeadTarget(senders, death))
     }
 
-    fn unknown(&self) -> RedirectLoopDiagnosis<'a> {
-        let end = self.hops[self.hops.len() - 1].at;
-        let mut changes: Vec<_> = self
-            .state
-            .role_log
-            .changes_between(Time::ZERO, end)
-            .copied()
-            .collect();
-        RedirectLoopDiagnosis::Unknown(changes.split_off(changes.len().saturating_sub(3)))
-    }
-
+    /// Returns the other node that a redirect named. One without a host leads back to its sender,
+    /// and does not show which node the sender meant.
     fn target(&self, hop: &TrackedRedirect) -> Option<NodeId> {
-        self.state.plan.addresses.node(hop.to)
+        let named = self.state.plan.addresses.node(hop.to)?;
+        (named != hop.from).then_some(named)
     }
 
     /// Finds a redirect to a name that led the client back to the same node.
@@ -178,7 +151,7 @@ impl<'a> RedirectChainAnalysis<'a> {
         let changes = self.state.role_log.changes_between(since, last);
         let changes: Vec<RoleLogEntry> = changes.filter(is_of_chain).copied().collect();
         if !changes.is_empty() {
-            return RedirectLoopDiagnosis::RoleChanges(changes, self.first_role());
+            return RedirectLoopDiagnosis::RoleChanges(changes);
         }
 
         let are_replicas = self.hops.iter().all(|hop| hop.status.role == Role::Replica);
@@ -187,19 +160,7 @@ impl<'a> RedirectChainAnalysis<'a> {
         if are_replicas && is_followed {
             RedirectLoopDiagnosis::ReplicaChain
         } else {
-            self.unknown()
-        }
-    }
-
-    /// Returns the role that the first node of the chain had when the command was issued. A blocked
-    /// or postponed command is redirected only after that node's role has changed.
-    fn first_role(&self) -> Option<Role> {
-        let issued_at = self.issued_at?;
-        let mut changes = self.state.role_log.changes_of(self.hops[0].from);
-        match changes.rfind(|entry| entry.at <= issued_at)?.became {
-            RoleTransition::Primary => Some(Role::Primary),
-            RoleTransition::Replica => Some(Role::Replica),
-            RoleTransition::Dead | RoleTransition::Forced => None,
+            RedirectLoopDiagnosis::Unknown
         }
     }
 
@@ -311,7 +272,7 @@ impl<'a> RedirectChainAnalysis<'a> {
         };
         self.dead_target()
             .or(new_owner.map(|owner| RedirectLoopDiagnosis::SlotMoved(slot, *owner)))
-            .unwrap_or_else(|| self.unknown())
+            .unwrap_or(RedirectLoopDiagnosis::Unknown)
     }
 
     /// Returns the successive owners of `slot`. A failover moves all slots of a shard, and a

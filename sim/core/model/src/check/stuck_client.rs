@@ -1,7 +1,6 @@
 //! The `stuck-client` check: a command is unfinished long after the last fault healed.
 
 use super::event_kind::{EventKind, EventKinds};
-use super::role_log::RoleTransition;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd, UnfinishedCommand};
 use crate::check::observed::{ObservedRun, waited_until};
 use crate::trace::Event;
@@ -11,7 +10,6 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::results::Owner;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::CommandKind;
-use rebound_server::valkey::NodeId;
 
 #[derive(Default)]
 pub(super) struct StuckClientCheck {
@@ -102,10 +100,9 @@ impl Check for StuckClientCheck {
             findings.mark_affected(cause, unfinished.command.0);
             findings.add_owned(cause, owner_of_unfinished(unfinished, ending.at, state), || {
                 let why = format!(
-                    "The command was issued at {} and is unfinished at the end, {waited} after {after}: it {}.{}",
+                    "The command was issued at {} and is unfinished at the end, {waited} after {after}: it {}.",
                     unfinished.issued_at,
-                    unfinished.reason,
-                    describe_dead_nodes(state)
+                    unfinished.reason
                 );
                 let found = RawFinding::of_command(cause, ending.at, unfinished.command, why);
                 state.with_deciding_fact(found.during(unfinished.issued_at, ending.at))
@@ -181,7 +178,7 @@ fn judge_stalls(ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings
             stall.cause.into(),
             state.service.owner_of_wait(&wait, stall.has_ended),
             || {
-                let why = format!("{}{}", stall.description, describe_dead_nodes(state));
+                let why = stall.description.clone();
                 let found =
                     RawFinding::of_command(stall.cause.into(), stall.since, stall.command, why)
                         .without_command_if(stall.is_stand_in)
@@ -190,17 +187,4 @@ fn judge_stalls(ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings
             },
         );
     }
-}
-
-/// Describes the nodes that died and have not restarted.
-fn describe_dead_nodes(state: &CheckState) -> String {
-    let nodes = (0..state.plan.nodes.len() as u16).map(NodeId);
-    nodes
-        .filter_map(|node| {
-            let last = state.role_log.changes_of(node).next_back()?;
-            let name = state.plan.quoted_node(node);
-            (last.became == RoleTransition::Dead)
-                .then(|| format!(" {name} died at {}, and is still down.", last.at))
-        })
-        .collect()
 }

@@ -14,6 +14,10 @@ pub const SENTENCES: &[Sentence] = &[
         &[CheckId::NotJudged],
         r"The model of \S+ lacks the defect that this scenario shows on real servers\. (?P<why>.+) Run the scenario with --server PATH\.",
         |c| {
+            if c.text("why") == "They crash on CLUSTER SETSLOT in a transaction." {
+                let steps = c.seen.plan.written["timeline"].to_string();
+                return Some(steps.split_once("MULTI")?.1.contains("SETSLOT"));
+            }
             let mut expectations = c.seen.plan.written["expect"].as_array()?.iter();
             Some(expectations.any(|entry| {
                 let reason = entry["reason"].as_str().unwrap_or_default();
@@ -63,11 +67,6 @@ pub const SENTENCES: &[Sentence] = &[
             let (issued, ended) = c.command()?;
             Some(c.is_printed("t", issued?) && ended.is_none())
         },
-    ),
-    (
-        &[CheckId::StuckClient],
-        r"{a} died at {t}, and is still down\.",
-        |c| c.died("a"),
     ),
     (
         &[CheckId::ErrorSurfaced],

@@ -49,12 +49,6 @@ impl Claim<'_> {
         self.finding.chain.len() as u64
     }
 
-    /// Returns whether a redirect named the node in this capture.
-    pub fn was_named(&self, name: &str) -> bool {
-        let mut chain = self.finding.chain.iter();
-        chain.any(|hop| self.host(&hop.what.to) == self.text(name))
-    }
-
     /// The node or host at an address.
     pub fn host<'t>(&self, address: &'t str) -> &'t str {
         address.split_once(':').map_or(address, |(host, _)| host)

@@ -9,6 +9,7 @@ mod claims;
 mod deciding;
 mod elections;
 mod failovers;
+mod forwards;
 mod seen;
 mod sentences;
 
@@ -314,9 +315,6 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
     }),
     ("names another election", CheckId::NoPrimary, |why| {
         why.replace("of epoch 7", "of epoch 6")
-    }),
-    ("buries the living", CheckId::StuckClient, |why| {
-        format!("{why} old died at 0.000000s, and is still down.")
     }),
     ("names another node", CheckId::DuplicateWrite, |why| {
         swapped(why, "old", "new")

@@ -8,8 +8,7 @@ use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::results::{CheckId, Finding};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
-    ClusterEvent, ClusterHealth, FailoverState, MigrationStep, NodeId, ProcessEvent, Role,
-    ServerEvent,
+    ClusterEvent, FailoverState, MigrationStep, NodeId, ProcessEvent, Role, ServerEvent,
 };
 use regex::Regex;
 
@@ -18,6 +17,7 @@ use crate::truth::claims::Claim;
 use crate::truth::deciding;
 use crate::truth::elections;
 use crate::truth::failovers;
+use crate::truth::forwards;
 use crate::truth::seen::{Seen, Standing};
 
 /// The checks that use a sentence, its pattern, and its oracle. The oracle returns `None` if the
@@ -46,57 +46,6 @@ const SENTENCES: &[Sentence] = &[
                 c.host(end) == c.host(&chain.last()?.what.to)
             };
             Some(c.number("n")? == c.hops() && starts_right && ends_right)
-        },
-    ),
-    (
-        &[CheckId::Bounce],
-        r"The client first asked {a}, a replica\.",
-        |c| {
-            let (_, role) = c.seen.since(c.node("a")?, c.command()?.0?)?;
-            Some(c.finding.chain.first()?.what.node == c.text("a") && role == Some(Role::Replica))
-        },
-    ),
-    (
-        &[CheckId::Bounce],
-        r"{a} was the primary when the command was issued\.",
-        |c| {
-            let (_, role) = c.seen.since(c.node("a")?, c.command()?.0?)?;
-            Some(c.finding.chain.first()?.what.node == c.text("a") && role == Some(Role::Primary))
-        },
-    ),
-    (
-        &[CheckId::Bounce],
-        r"The first redirect came from {a}\.",
-        |c| Some(c.finding.chain.first()?.what.node == c.text("a")),
-    ),
-    (
-        &[CheckId::Bounce],
-        r"A fault kept the client from reaching {a}\.",
-        |c| {
-            let target = c.seen.plan.node_host(c.node("a")?);
-            let client = c.seen.client(c.finding.client.as_ref()?)?;
-            let path = (c.seen.plan.client_host(client), target);
-            let has_fault = c.seen.events().any(
-                |(_, event)| matches!(*event, Event::Fault { from, to, .. } if (from, to) == path),
-            );
-            Some(has_fault && c.was_named("a"))
-        },
-    ),
-    (&[CheckId::Bounce], r"The target {a} was down\.", |c| {
-        let target = c.node("a")?;
-        let was_down = |at| {
-            c.seen
-                .since(target, at)
-                .is_some_and(|(_, role)| role.is_none())
-        };
-        Some(c.finding.chain.iter().any(|hop| was_down(Time(hop.at_ns))) && c.was_named("a"))
-    }),
-    (
-        &[CheckId::Bounce],
-        r"The target {a} considered the cluster down \(CLUSTERDOWN\)\.",
-        |c| {
-            let is_down = |event: &ClusterEvent| matches!(event, ClusterEvent::State { state } if *state != ClusterHealth::Ok);
-            Some(c.elections("a")?.iter().any(is_down) && c.was_named("a"))
         },
     ),
     (
@@ -702,7 +651,7 @@ const SENTENCES: &[Sentence] = &[
 
 fn all() -> impl Iterator<Item = &'static Sentence> {
     let others = applications::SENTENCES.iter().chain(elections::SENTENCES);
-    let others = others.chain(deciding::SENTENCES);
+    let others = others.chain(deciding::SENTENCES).chain(forwards::SENTENCES);
     failovers::SENTENCES.iter().chain(others).chain(SENTENCES)
 }
 

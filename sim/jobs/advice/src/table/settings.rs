@@ -199,10 +199,7 @@ pub(super) const ROWS: &[Remedy] = &[
     },
     Remedy {
         name: "reboot-down-after",
-        causes: &[
-            GovernedBy(GoverningSetting::MasterRebootDownAfterPeriod),
-            Outage,
-        ],
+        causes: &[Outage],
         applies: waits_for_loading_primary,
         edit: Edit::Settings(|_| set("master-reboot-down-after-period", 1_000)),
         sentence: Fixed(

@@ -30,14 +30,13 @@ pub use report::{
     ReproductionRatePoint, RootCauseInterval, RootCauseReport, TimelineStepAblation,
 };
 
-use crate::counterfactual::Counterfactual;
 use crate::delay_search::find_delays;
 pub use crate::delay_search::{
     AwaitedServerEvent, ConfirmedHold, DelayAblation, DelayConclusion, DelaySearchProgress,
     NeededDelay, RequestRace,
 };
 use crate::error::Error;
-use crate::explain::steps::sufficient_steps;
+use crate::explain::steps::remove_each_step;
 use crate::observer::ProgressListener;
 use crate::pool::available_threads;
 use crate::run_spec::RunSpec;
@@ -121,7 +120,7 @@ pub fn cause(
         report.curve = curve.points();
     }
 
-    let steps = ablate_steps(&variations, finding, &decided, &step_times)?;
+    let steps = ablate_steps(&variations, &run, finding, &decided, &step_times)?;
     report.losses = losses::ablate_losses(&variations, &run, finding, &decided)?;
     (report.choices, report.needed_choices) =
         test_choices(&variations, finding, &decided, report.losses.as_ref())?;
@@ -251,44 +250,33 @@ fn summarize_step(step: &NeededEvent) -> TimelineStepAblation {
 /// one without which the scenario cannot run.
 fn ablate_steps(
     variations: &RootCauseRerunner,
+    report: &RunReport,
     finding: &Finding,
     decided: &[RecordedChoice],
     times: &StepTimes,
 ) -> Result<Vec<NeededEvent>, Error> {
-    let mut steps = Vec::new();
-    let mut runs = Vec::new();
-
-    let written = variations.case.plan.written["timeline"].as_array();
-    for (index, step) in written.into_iter().flatten().enumerate() {
-        if let Some(run) = Counterfactual::without_steps(variations.case, [index]) {
-            steps.push((Some(index), describe_step(step)));
-            runs.push(run);
-        }
-    }
-    for fault in decided.iter().filter(|choice| choices::is_fault(choice)) {
-        steps.push((None, describe_choice(&fault.name, fault.answer)));
-        runs.push(variations.without_choices(&[fault]));
-    }
-
-    let fates = variations.fates(&runs)?;
-
-    // The removal of a step can stall a sequence, so that the step behind the finding never runs.
-    // Such a step is needed only if the finding does not occur without that whole part either.
-    let mut sufficient = Vec::new();
-    if fates.iter().flatten().any(|fate| !fate.is_judged) {
-        sufficient = sufficient_steps(variations.case, finding)?;
-    }
-
+    let case = variations.case;
     let mut events = Vec::new();
-    for (((index, words), run), fate) in steps.into_iter().zip(&runs).zip(fates) {
-        let is_needed = index.is_none_or(|index| sufficient.contains(&index));
-        if let Some(fate) = fate.filter(|fate| fate.is_judged || is_needed) {
-            let time = index.and_then(|index| times.0.get(&index));
+    for removal in remove_each_step(case, report, finding, variations.threads)? {
+        // An index beyond the list gives null.
+        let timeline = &case.plan.written["timeline"];
+        let previous = &timeline[removal.index.wrapping_sub(1)];
+        events.push(NeededEvent {
+            at_ns: times.0.get(&removal.index).map(|at| at.nanos()),
+            words: describe_step(&timeline[removal.index], previous),
+            without: removal.without,
+            command: variations.command(&removal.run),
+        });
+    }
+
+    for fault in decided.iter().filter(|choice| choices::is_fault(choice)) {
+        let run = variations.without_choices(&[fault]);
+        if let Some(fate) = run.fate(&variations.wanted, &variations.gaps)? {
             events.push(NeededEvent {
-                at_ns: time.map(|at| at.nanos()),
-                words,
+                at_ns: None,
+                words: describe_choice(&fault.name, fault.answer),
                 without: fate.recurrence,
-                command: variations.command(run),
+                command: variations.command(&run),
             });
         }
     }

@@ -4,13 +4,13 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use rebound_engine::{RecordedChoice, Time};
-use rebound_sim::results::{FindingIdentity, Recurrence, RunReport};
+use rebound_sim::results::{FindingIdentity, Recurrence};
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
-use rebound_trial::paired::{EvidenceGap, added_gap, evidence_gaps};
+use rebound_trial::paired::EvidenceGap;
 
-use crate::counterfactual::Counterfactual;
+use crate::counterfactual::{Counterfactual, RerunFate};
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
@@ -34,14 +34,6 @@ pub(super) struct RootCauseRerunner<'a> {
     /// The gaps that the original run has too.
     pub gaps: Vec<EvidenceGap>,
     pub threads: usize,
-}
-
-/// The fate of the finding in a changed run.
-#[derive(Copy, Clone)]
-pub(super) struct RerunFate {
-    pub recurrence: Recurrence,
-    /// False if the run lacks the finding, but another step has lost its effect too.
-    pub is_judged: bool,
 }
 
 impl RootCauseRerunner<'_> {
@@ -73,15 +65,8 @@ impl RootCauseRerunner<'_> {
 
     /// Returns the fate of the finding in each run, or `None` for one that ends without a report.
     pub(super) fn fates(&self, runs: &[Counterfactual]) -> Result<Vec<Option<RerunFate>>, Error> {
-        let fate = |report: RunReport| {
-            let recurrence = self.wanted.recurrence_in(&report);
-            let has_gap = added_gap(&self.gaps, &evidence_gaps(&report)).is_some();
-            RerunFate {
-                recurrence,
-                is_judged: recurrence != Recurrence::Gone || !has_gap,
-            }
-        };
-        Pool::new(self.threads, ResultOrder::OfJobs).map(runs, |run| Ok(run.run()?.map(fate)))
+        let pool = Pool::new(self.threads, ResultOrder::OfJobs);
+        pool.map(runs, |run| run.fate(&self.wanted, &self.gaps))
     }
 
     /// Returns the run in which `choices` have their defaults.

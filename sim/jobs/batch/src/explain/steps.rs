@@ -7,10 +7,12 @@ use rebound_sim::results::{Finding, FindingIdentity, Recurrence, RunReport};
 use rebound_sim::scenario::ActionTarget;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::NodeId;
+use rebound_trial::paired::evidence_gaps;
 
 use super::report::{NecessaryStep, RequiredSteps};
 use crate::counterfactual::Counterfactual;
 use crate::error::Error;
+use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
 
 /// The number of causes whose steps are sought, the most harmful first.
@@ -125,18 +127,58 @@ fn without(steps: &[usize], removed: usize) -> Vec<usize> {
     others.collect()
 }
 
-/// Returns a small set of steps with which the run of `case` has `finding`.
+/// The run without one timeline step.
+pub(crate) struct StepRemoval {
+    pub(crate) index: usize,
+    pub(crate) run: Counterfactual,
+    pub(crate) without: Recurrence,
+}
+
+/// Removes each step from the run that gave `report`, one at a time. The result omits a step if
+/// its removal shows nothing about `finding`.
 ///
 /// # Errors
 /// If Rebound panics.
-pub(crate) fn sufficient_steps(case: &RunSpec, finding: &Finding) -> Result<Vec<usize>, Error> {
-    let mut subsets = StepSubsets {
-        case,
-        affordable: u64::MAX,
-        reports: BTreeMap::new(),
-    };
-    let node = finding.data.as_ref().and_then(|data| data.node);
-    subsets.sufficient(&FindingIdentity::of_mechanism(finding), node)
+pub(crate) fn remove_each_step(
+    case: &RunSpec,
+    report: &RunReport,
+    finding: &Finding,
+    threads: usize,
+) -> Result<Vec<StepRemoval>, Error> {
+    let indices = 0..case.plan.document.timeline.len();
+    let runs: Vec<_> = indices
+        .filter_map(|index| Some((index, Counterfactual::without_steps(case, [index])?)))
+        .collect();
+    let wanted = FindingIdentity::of(finding);
+    let gaps = evidence_gaps(report);
+    let pool = Pool::new(threads, ResultOrder::OfJobs);
+    let fates = pool.map(&runs, |(_, run)| run.fate(&wanted, &gaps))?;
+
+    // The removal of a step can stall a sequence, so that the step behind the finding never runs.
+    // Such a step is needed only if the finding does not occur without that whole part either.
+    let mut sufficient = Vec::new();
+    if fates.iter().flatten().any(|fate| !fate.is_judged) {
+        let mut subsets = StepSubsets {
+            case,
+            affordable: u64::MAX,
+            reports: BTreeMap::new(),
+        };
+        let node = finding.data.as_ref().and_then(|data| data.node);
+        sufficient = subsets.sufficient(&FindingIdentity::of_mechanism(finding), node)?;
+    }
+
+    let removals = runs
+        .into_iter()
+        .zip(fates)
+        .filter_map(|((index, run), fate)| {
+            let fate = fate.filter(|fate| fate.is_judged || sufficient.contains(&index))?;
+            Some(StepRemoval {
+                index,
+                run,
+                without: fate.recurrence,
+            })
+        });
+    Ok(removals.collect())
 }
 
 /// Returns the steps of the most harmful findings, as far as the budget allows.

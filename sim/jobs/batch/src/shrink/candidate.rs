@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rebound_engine::Schedule;
 use rebound_sim::results::{CheckId, FindingIdentity, Harm, RunReport, StepOutcome, StepReport};
-use rebound_sim::scenario::{Plan, validate_document};
+use rebound_sim::scenario::{ActionKind, ActionTarget, Plan, StepTiming, validate_document};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 use serde_json::Value;
@@ -50,6 +50,8 @@ pub(super) struct ShrinkGoal {
     /// Set if the original finding depends on a step or fault. A candidate that also has the
     /// finding without any is then rejected, because its finding has another reason.
     pub by_steps: bool,
+    /// The steps without which the original run lacks the finding, as `cause` reports them.
+    pub needed_steps: Vec<StepOutline>,
     /// The plan that is being minimised. Its programs take part in every candidate.
     pub original: Arc<Plan>,
 }
@@ -60,7 +62,41 @@ pub(super) struct ShrinkHeadline {
     pub worst_harm: Option<Harm>,
 }
 
+/// The parts of a needed step that no edit may remove. Its times and arguments can still shrink.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct StepOutline {
+    action: ActionKind,
+    node: Option<String>,
+    /// True if it waits for a state or an event, which may be what relates it to another step.
+    waits: bool,
+}
+
+impl StepOutline {
+    pub(super) fn of(plan: &Plan, index: usize) -> StepOutline {
+        let step = &plan.timeline[index];
+        let mut node = None;
+        if let ActionTarget::Node(id) = step.action.target() {
+            node = Some(plan.node_name(id).to_owned());
+        }
+        StepOutline {
+            action: step.action.kind(),
+            node,
+            waits: matches!(
+                step.occasion,
+                StepTiming::When { .. } | StepTiming::Then(Some(_))
+            ),
+        }
+    }
+}
+
 impl ShrinkGoal {
+    /// Returns whether `plan` has the needed steps, in their order.
+    fn has_needed_steps(&self, plan: &Plan) -> bool {
+        let mut steps = (0..plan.timeline.len()).map(|index| StepOutline::of(plan, index));
+        let mut needed = self.needed_steps.iter();
+        needed.all(|wanted| steps.any(|step| step == *wanted))
+    }
+
     /// Returns whether a run reproduces the original finding and its harm.
     fn is_met_by(&self, report: &RunReport) -> bool {
         let mut required = self.failure.iter().chain([&self.finding]);
@@ -186,6 +222,13 @@ impl ShrinkCandidate {
 
     /// Looks for the finding, for the original's reason. A run that exceeds `most` is rejected.
     fn reproduce(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
+        if !self
+            .plan()
+            .is_some_and(|plan| wanted.has_needed_steps(&plan))
+        {
+            return ShrinkTrialResult::rejected(WORLD_COST / 10);
+        }
+
         let mut trial = self.run_once(wanted, most);
         if trial.reproduced.is_some() && wanted.by_steps {
             let idle = self.without_steps().run_once(wanted, most);

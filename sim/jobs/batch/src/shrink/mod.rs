@@ -14,7 +14,7 @@ mod slots;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rebound_sim::results::{CheckId, FindingIdentity, FindingSignature};
+use rebound_sim::results::{CheckId, FindingIdentity, FindingSignature, Recurrence};
 use rebound_sim::scenario::validate_document;
 use rebound_sim::trace::NoTrace;
 use rebound_view::StoryLine;
@@ -30,12 +30,13 @@ pub(crate) use output::{describe_step, plain_text};
 pub use size::ShrinkSizeMetrics;
 
 use crate::error::Error;
+use crate::explain::steps::remove_each_step;
 use crate::observer::ProgressListener;
 use crate::run_spec::RunSpec;
 use crate::selected_finding::select_finding;
 use crate::summary;
 
-use candidate::{ShrinkCandidate, ShrinkGoal, ShrinkHeadline, ShrinkSizeLimit};
+use candidate::{ShrinkCandidate, ShrinkGoal, ShrinkHeadline, ShrinkSizeLimit, StepOutline};
 use search::{ShrinkInterruption, Shrinker};
 
 /// The options of [`shrink`].
@@ -140,8 +141,14 @@ pub fn shrink(
         events: u64::MAX,
         commands: u64::MAX,
     };
+    let mut removals = remove_each_step(case, &report, finding, options.threads)?;
+    removals.retain(|removal| removal.without != Recurrence::Same);
+    let needed_steps = removals
+        .iter()
+        .map(|removal| StepOutline::of(plan, removal.index));
     let mut wanted = ShrinkGoal {
         by_steps: false,
+        needed_steps: needed_steps.collect(),
         finding: wanted,
         headline,
         failure,

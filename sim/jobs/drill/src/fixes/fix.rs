@@ -88,6 +88,7 @@ fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
         format!("{label}: {}.", name_changes(remedy)),
         describe_effect(advice, remedy),
     ];
+    sentences.extend(remedy.describe_without_recipe());
     sentences.extend(order_warning(remedy).map(str::to_owned));
 
     if remedy.is_repeated {
@@ -185,12 +186,12 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
         }
         NoAutomaticFailover | ImpossibleQuorum { .. } => "run three Sentinels with a quorum of 2",
         RepeatedFailovers { .. } => {
-            "raise that time to 5s or more, once the servers restart with their data"
+            "raise the failure timeout to 5s or more, once the servers restart with their data"
         }
         SharedHost => "spread the processes over three hosts, in different zones",
         Restart { source, .. } if *source == RestartSource::NoVolume => {
             "give each server a persistent volume, and keep an AOF on it. That restarts the server \
-             empty, so back up the data first"
+             empty, so follow \"Move the data to volumes\" in docs/procedures.md"
         }
         Restart { .. }
         | StalePrimary
@@ -198,6 +199,7 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
         | RivalPrimary
         | WritableReplica { .. }
         | Unreplicated
+        | NewAddresses
         | DetachedSuccessor { .. }
         | Obstacle { .. }
         | Bounce { .. }

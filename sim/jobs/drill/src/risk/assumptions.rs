@@ -36,6 +36,7 @@ fn deciding_fact(cause: &RiskCause) -> Option<AssumedSubject> {
         | RiskCause::RivalPrimary
         | RiskCause::WritableReplica { .. }
         | RiskCause::Unreplicated
+        | RiskCause::NewAddresses
         | RiskCause::DetachedSuccessor { .. }
         | RiskCause::RepeatedFailovers { .. }
         | RiskCause::NoAutomaticFailover

@@ -4,7 +4,7 @@ use itertools::Itertools;
 use rebound_import::defect::{DefectKind, DeploymentDefect, FactOrigin};
 
 use rebound_sim::scenario::Plan;
-use rebound_trial::fitness::{SUCCESSOR_SETTINGS, UnfitValue};
+use rebound_trial::fitness::{KnownSetting, UnfitValue};
 
 use super::{DrillRisk, RiskKind};
 use crate::cause::{RestartSource, RiskCause};
@@ -27,10 +27,22 @@ pub(super) fn risk_of(defect: &DeploymentDefect, plan: &Plan) -> DrillRisk {
             RiskKind::OldDataLost,
             "A restart of the primary can erase all data.",
         ),
+        DefectKind::UnsavedSetting if is_about_persistence(defect) => (
+            RiskKind::OldDataLost,
+            "A restart changes a server's persistence, and can erase data.",
+        ),
+        DefectKind::UnsavedSetting => (
+            RiskKind::Misconfigured,
+            "A restart changes a server's settings.",
+        ),
         DefectKind::Access => (RiskKind::NoFailover, "One process lacks access to another."),
         DefectKind::NoReplica => (RiskKind::NoRecovery, "A primary has no replica."),
         DefectKind::NoCandidate => (RiskKind::NoRecovery, "No replica may take over."),
         DefectKind::NoMajority => (RiskKind::NoRecovery, "No failover can be elected."),
+        DefectKind::MemoryLimit => (
+            RiskKind::Misconfigured,
+            "A server is killed when its data outgrows its container.",
+        ),
         DefectKind::PinnedService => (
             RiskKind::NoRecovery,
             "A Service does not follow a failover.",
@@ -39,7 +51,7 @@ pub(super) fn risk_of(defect: &DeploymentDefect, plan: &Plan) -> DrillRisk {
             RiskKind::OldDataLost,
             "`docker compose down` loses a primary's data.",
         ),
-        DefectKind::UnfitSuccessor if matches!(defect.setting, Some("appendonly" | "save")) => (
+        DefectKind::UnfitSuccessor if is_about_persistence(defect) => (
             RiskKind::OldDataLost,
             "After a failover, a restart can erase data.",
         ),
@@ -61,6 +73,10 @@ pub(super) fn risk_of(defect: &DeploymentDefect, plan: &Plan) -> DrillRisk {
     }
 }
 
+fn is_about_persistence(defect: &DeploymentDefect) -> bool {
+    matches!(defect.setting, Some("appendonly" | "save"))
+}
+
 /// Returns whether one failure, or one command of an operator, loses old data because of `defect`.
 pub(crate) fn loses_old_data(defect: &DeploymentDefect, plan: &Plan) -> bool {
     let risk = risk_of(defect, plan);
@@ -69,11 +85,6 @@ pub(crate) fn loses_old_data(defect: &DeploymentDefect, plan: &Plan) -> bool {
 
 /// Returns a defect's evidence and fix, with the places that show it and the assumptions behind it.
 pub(super) fn describe(defect: &DeploymentDefect) -> String {
-    defect.text.clone() + &describe_origins(defect)
-}
-
-/// Returns only the places and the assumptions, as sentences that each follow a space.
-pub(super) fn describe_origins(defect: &DeploymentDefect) -> String {
     let mut places = Vec::new();
     let mut assumed = Vec::new();
     for origin in defect.origins.iter().unique() {
@@ -83,7 +94,7 @@ pub(super) fn describe_origins(defect: &DeploymentDefect) -> String {
         }
     }
 
-    let mut text = String::new();
+    let mut text = defect.text.clone();
     if !places.is_empty() {
         text += &format!(" See {}.", places.join(" and "));
     }
@@ -113,6 +124,10 @@ pub(super) fn is_shown_by(defect: &DeploymentDefect, risk: &DrillRisk, plan: &Pl
     match defect.kind {
         DefectKind::NoVolume => restarts_from(RestartSource::NoVolume),
         DefectKind::NothingSaved => restarts_from(RestartSource::NothingSaved),
+        DefectKind::UnsavedSetting => {
+            let is_from_files = matches!(cause, RiskCause::Restart { source, .. } if *source != RestartSource::NoVolume);
+            is_about_persistence(defect) && is_from_files && risk.defect.is_none()
+        }
         DefectKind::NoReplica => *cause == RiskCause::NoReplica,
         DefectKind::NoMajority => matches!(
             cause,
@@ -133,10 +148,11 @@ pub(super) fn is_shown_by(defect: &DeploymentDefect, risk: &DrillRisk, plan: &Pl
             let RiskCause::Obstacle { setting, .. } = cause else {
                 return false;
             };
-            SUCCESSOR_SETTINGS.iter().any(|listed| {
-                matches!(listed.unfit, UnfitValue::Barred(_))
-                    && setting.as_deref() == Some(listed.name)
-            })
+            let known = setting.as_deref().and_then(KnownSetting::find);
+            matches!(
+                known.and_then(KnownSetting::unfit),
+                Some(UnfitValue::Barred(_))
+            )
         }
         DefectKind::UnfitSuccessor => risk.primary.as_ref().is_some_and(|primary| {
             let mut settings = primary.settings.iter();
@@ -146,6 +162,7 @@ pub(super) fn is_shown_by(defect: &DeploymentDefect, risk: &DrillRisk, plan: &Pl
         | DefectKind::RefusedWrites
         | DefectKind::NoRoleCheck
         | DefectKind::Access
+        | DefectKind::MemoryLimit
         | DefectKind::SharedFiles
         | DefectKind::UnnamedVolume => false,
     }

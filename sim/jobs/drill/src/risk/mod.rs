@@ -99,7 +99,7 @@ enum RiskTier {
     OldDataLost,
     /// This defect stops only writes, and only after a failover.
     PinnedService,
-    /// This one too does harm only after a failover.
+    /// This one too does harm only after a failover, or after a restart.
     UnfitSuccessor,
     /// A sound deployment can have these too.
     Other(RiskKind),
@@ -314,7 +314,7 @@ pub fn rank(
 
         let mut why = first.why(plan);
         if group.iter().all(RiskExample::is_unavoidable) {
-            why = format!("{why} {}", first.bound(plan));
+            why = format!("{why} {}", first.bound());
         }
         DrillRisk {
             drills: drills.unique().collect(),
@@ -367,9 +367,6 @@ fn add_defects(risks: &mut Vec<DrillRisk>, all: &[DeploymentDefect], plan: &Plan
         risk.defect = Some(defect.kind);
         if replaces_cause {
             risk.why = text;
-        } else if defect.kind == DefectKind::UnfitSuccessor {
-            // The risk has named the server, the setting and the harm.
-            risk.why += &defects::describe_origins(defect);
         } else {
             risk.why += &format!(" {text}");
         }
@@ -411,7 +408,10 @@ impl DrillRisk {
             (kind, None | Some(DefectKind::UnfitSuccessor)) if self.is_rare => RiskTier::Rare(kind),
             (RiskKind::OldDataLost, None | Some(DefectKind::UnfitSuccessor))
             | (_, Some(DefectKind::UnnamedVolume)) => RiskTier::OldDataLost,
-            (_, Some(DefectKind::UnfitSuccessor)) => RiskTier::UnfitSuccessor,
+            (_, Some(DefectKind::UnfitSuccessor))
+            | (RiskKind::Misconfigured, Some(DefectKind::UnsavedSetting)) => {
+                RiskTier::UnfitSuccessor
+            }
             (_, Some(DefectKind::PinnedService)) => RiskTier::PinnedService,
             (_, Some(defect)) => RiskTier::Defect(defect),
             (RiskKind::Misconfigured, None) => RiskTier::Misconfigured,

@@ -7,7 +7,6 @@ use rebound_trial::figures::OutageLength;
 use rebound_view::{count, short_span};
 
 use super::{RiskExample, RiskKind};
-use crate::avoidance::WriteFence;
 use crate::cause::{RestartSource, RiskCause};
 use crate::settings::SECOND;
 
@@ -89,7 +88,7 @@ impl RiskExample<'_> {
 
     pub(super) fn why(&self, plan: &Plan) -> String {
         let mut text = match &self.cause {
-            Some(cause) => self.describe(cause, plan),
+            Some(cause) => self.describe(cause),
             // The difference between the servers is then all that is known.
             None if self.deciding_primary().is_some() => String::new(),
             None => {
@@ -103,7 +102,7 @@ impl RiskExample<'_> {
             && let Some(cause) = &self.row.causes.outage
             && cause.rules_out_failover()
         {
-            text = format!("{text} {}", self.describe(cause, plan));
+            text = format!("{text} {}", self.describe(cause));
         }
 
         // The harm of such a hand-over depends on how the clients find the new primary.
@@ -120,7 +119,7 @@ impl RiskExample<'_> {
                 format!("while {server} is the primary")
             };
             let text = format!("{text} This happens {time}. {}", primary.difference);
-            return text.trim_start().to_owned();
+            return text.trim().to_owned();
         }
 
         let runs = &self.row.sample.runs;
@@ -155,27 +154,21 @@ impl RiskExample<'_> {
     }
 
     /// States the bound of a harm that no setting prevents.
-    pub(super) fn bound(&self, plan: &Plan) -> String {
+    pub(super) fn bound(&self) -> String {
         if self.kind == RiskKind::NoRecovery {
             return "No setting prevents this without losing those writes, and it ends with the partition.".to_owned();
         }
 
-        let limit = match WriteFence::of(plan) {
-            Some(fence) if self.cause == Some(RiskCause::TwoPrimaries) => fence.setting,
-            Some(_) | None => "the lag of the replicas",
-        };
         let seconds = self
             .figures
             .lost_span_ns
             .unwrap_or(0)
             .div_ceil(SECOND)
             .max(1);
-        format!(
-            "No setting prevents this loss, but {limit} bounds it: no run lost over {seconds}s of writes."
-        )
+        format!("No setting prevents this loss, and no run lost over {seconds}s of writes.")
     }
 
-    fn describe(&self, cause: &RiskCause, plan: &Plan) -> String {
+    fn describe(&self, cause: &RiskCause) -> String {
         let sentence = match cause {
             RiskCause::Restart { source, is_copied } => &describe_restart(*source, *is_copied),
             RiskCause::StalePrimary => {
@@ -198,7 +191,13 @@ impl RiskExample<'_> {
                 successor,
                 followed,
             } => &describe_detachment(successor, followed.as_deref()),
-            RiskCause::RepeatedFailovers { promotions } => &describe_repetition(*promotions, plan),
+            RiskCause::RepeatedFailovers { promotions } => {
+                &format!("One run had {promotions} promotions in one shard.")
+            }
+            RiskCause::NewAddresses => {
+                "Every node returns at a new address, and knows only the old ones of the others, \
+                 until CLUSTER MEET introduces them."
+            }
             RiskCause::SharedHost => {
                 "All servers are lost together, so no replica is left to take over."
             }
@@ -270,23 +269,4 @@ fn describe_detachment(successor: &str, followed: Option<&str>) -> String {
         None => "had no link to it".to_owned(),
     };
     format!("When the primary stopped, {successor} {state}, and then took over without its writes.")
-}
-
-fn describe_repetition(promotions: usize, plan: &Plan) -> String {
-    let text = format!(
-        "Primaries that had not failed were replaced too: one run had {promotions} promotions."
-    );
-    let Some(time) = plan.detection_time() else {
-        return text;
-    };
-
-    let setting = if plan.cluster.is_some() {
-        "cluster-node-timeout"
-    } else {
-        "down-after-milliseconds"
-    };
-    format!(
-        "{text} A primary counts as down after {} ({setting}).",
-        short_span(time.0)
-    )
 }

@@ -28,12 +28,12 @@ use crate::files::ImportedProxy;
 use crate::notes::{ImportNotes, UnknownScope};
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
 use crate::process::ContainerFacts;
-use crate::variation::{AssumedSubject, Variation};
+use crate::variation::{AssumedSubject, RangeEnd, Variation};
 pub use error::DrillError;
 pub use guess::{guesses_library, with_prompt_clients};
 pub use screening::{approximate, with_light_load, with_sparse_load};
 use servers::{DrillServers, ServerSections};
-pub use servers::{ServerTraits, TraitDifference, TraitName};
+pub use servers::{ServerFact, ServerFacts, ServerTraits};
 use steps::{DrillParameters, DrillTimeline, seconds};
 pub use steps::{SERVICE, START};
 
@@ -60,6 +60,8 @@ pub struct ImportedDrill {
     pub primary: ServerTraits,
     /// The container of each server and Sentinel that has one, with its name in the scenario.
     pub containers: Vec<(String, ContainerFacts)>,
+    /// The facts that decide the restart of each node.
+    pub servers: Vec<ServerFacts>,
 }
 
 /// Returns the scenario for `drill`, whose canonical form has no passwords.
@@ -76,10 +78,11 @@ pub fn build(
     let mut positions = servers.arrange(deployment, drill, options, notes);
 
     let mut sections = servers.sections(deployment, drill, options, notes)?;
-    servers.check_connectivity(deployment, &sections.version, notes);
+    servers.check_connectivity(deployment, &sections.version, options, notes);
     servers.check_restarts(drill, options, notes);
     servers.add_lookups(&mut sections, drill, options, notes);
     assume_persistence(deployment, drill, options, notes);
+    servers.assume_next_start(deployment, drill, options, notes);
     servers.assign_machines(&mut sections, notes);
     if drill.stops().is_host_loss() {
         servers.assign_hosts(&mut sections, notes);
@@ -129,7 +132,10 @@ pub fn build(
     let plan = validate(&scenario)?
         .with_overrides(&options.overrides)
         .map_err(|error| error.to_string())?;
-    let mut scenario = ScenarioDraft::of(&plan);
+    let (restarting, running_values) = servers.with_next_start(&plan, drill, options)?;
+    let mut scenario = ScenarioDraft::of(&restarting);
+    let unsaved = servers.check_unsaved_settings(options, notes);
+    notes.prepend_warnings(unsaved, |_| None);
 
     check_reboot_period(deployment, &plan, drill, options, notes);
     servers.check_container_probes(&plan, drill, notes);
@@ -140,12 +146,13 @@ pub fn build(
     // A mismatch between guesses says nothing about the deployment.
     if !is_uncertain {
         let mut warnings = warnings::of_plan(&plan, deployment.service.sentinels_down);
-        warnings.append(&mut servers.unfit_successors);
+        warnings::add_unfit_successors(&mut warnings, &mut servers.unfit_successors);
         notes.prepend_warnings(warnings, |name| servers.origin_of(name));
     }
 
     let mut timeline = steps::timeline(drill, &plan, &parameters)?;
     new_addresses.assign(&mut timeline.steps);
+    timeline.steps.splice(..0, running_values);
     let intent = timeline.script.intent;
     if drill.is_rolling() {
         rollout::note_pace(&parameters, notes);
@@ -156,6 +163,7 @@ pub fn build(
         plan: validate(&scenario)?,
         intent,
         positions,
+        servers: servers.facts(&plan, options),
         primary: servers.primary,
         containers,
     })
@@ -329,6 +337,12 @@ fn add_machine_times(
     options: &ImportOptions,
     notes: &mut ImportNotes,
 ) {
+    let boot_end = |value, condition, assumed| RangeEnd {
+        variation: Variation::set(value),
+        condition,
+        assumed,
+        option: "--set boot",
+    };
     if drill.stops().is_replacement() && !options.overrides_key("boot") {
         scenario.set_setting("boot", POD_START);
         notes.assume_within(
@@ -336,12 +350,21 @@ fn add_machine_times(
             ["boot=1s", "boot=60s"].map(Variation::set),
             format!("A stopped server listens again after {POD_START} (--set boot=DURATION)."),
         );
+        notes.range_ends.extend([
+            boot_end("boot=1s", "return in 1s", "return in 10s"),
+            boot_end("boot=60s", "return in 60s", "return in 10s"),
+        ]);
     } else if drill.properties().is_single_crash() && !options.overrides_key("boot") {
         notes.assume_within(
             AssumedSubject::BootTime,
             [Variation::set("boot=10s")],
             "A server that restarts after a crash listens at once (--set boot=DURATION).",
         );
+        // A quick restart is quick by definition.
+        if drill.stops() == StoppedProcesses::Primary {
+            let slow = boot_end("boot=10s", "take 10s to start", "start at once");
+            notes.range_ends.push(slow);
+        }
     }
 
     if !options.overrides_key("latency") {

@@ -2,11 +2,15 @@
 
 mod addresses;
 mod connectivity;
+mod differences;
+mod facts;
 mod hidden_access;
 mod lookups;
 mod machines;
+mod next_start;
 mod position;
 mod proxy;
+mod references;
 mod restarts;
 mod roles;
 mod sections;
@@ -31,11 +35,12 @@ use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, FailoverKind, HostPlacement, ImportOptions};
 use crate::process::{ContainerFacts, UpdateStrategy};
 use crate::variation::{AssumedSubject, Variation};
+pub use facts::{ServerFact, ServerFacts};
 pub(crate) use sections::ServerSections;
 use sections::{
     ClusterSection, DnsSection, NodeEntry, SentinelEntry, SentinelSection, take_shared_settings,
 };
-pub use traits::{ServerTraits, TraitDifference, TraitName};
+pub use traits::ServerTraits;
 
 /// The zones over which `zone-loss` spreads the processes. The first one fails.
 pub(crate) const ZONES: [&str; 3] = ["a", "b", "c"];
@@ -128,6 +133,8 @@ impl DrillServers {
         if assumes_users && !options.has_scripts {
             servers.log_in_as_default_user(deployment);
         }
+
+        servers.check_references(deployment, notes);
         Ok(servers)
     }
 

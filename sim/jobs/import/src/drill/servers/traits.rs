@@ -1,23 +1,26 @@
 //! The traits in which the servers of a deployment differ, and which make each take a turn as the primary.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 
 use itertools::Itertools;
-use rebound_sim::scenario::{is_access_setting, validate_document};
-use rebound_trial::fitness::SUCCESSOR_SETTINGS;
+use rebound_sim::scenario::{ScenarioOverride, is_access_setting, validate_document};
+use rebound_trial::fitness::KnownSetting;
 use serde_json::{Map, Value, json};
 
 use super::DrillServers;
-use super::successors::{quote_setting, setting_text};
+use super::differences::setting_text;
 use crate::deployment::topology::ImportedNode;
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
-use crate::process::{RestartPolicy, VolumeLifetime};
+use crate::process::ContainerFacts;
 
 /// A property that can change a drill.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum TraitName {
+enum TraitName {
     Storage,
     RestartRole,
+    /// The values that a restart changes.
+    NextStart,
     /// A setting, by its name in a scenario.
     Setting(String),
     RestartPolicy,
@@ -30,16 +33,15 @@ pub enum TraitName {
 struct TraitValue {
     /// A text that is equal for values with the same effect. It can hold a password.
     identity: String,
-    /// The object of "has" in a sentence. A secret has none.
-    phrase: Option<String>,
+    /// The value of a setting as the server states it. A secret has none.
+    stated: Option<Value>,
 }
 
 impl TraitValue {
-    fn of_phrase(phrase: impl Into<String>) -> TraitValue {
-        let phrase = phrase.into();
+    fn of_fact(fact: impl Debug) -> TraitValue {
         TraitValue {
-            identity: phrase.clone(),
-            phrase: Some(phrase),
+            identity: format!("{fact:?}"),
+            stated: None,
         }
     }
 }
@@ -53,35 +55,28 @@ pub struct ServerTraits {
     values: BTreeMap<TraitName, TraitValue>,
 }
 
-/// One property in which two servers differ.
-pub struct TraitDifference {
-    pub name: TraitName,
-    /// The two values, each as the object of "has". Secrets have none.
-    pub phrases: Option<[String; 2]>,
-}
-
 impl ServerTraits {
     /// Returns a key that is equal for servers that would give the same runs.
-    pub(super) fn identity(&self) -> Vec<&str> {
+    pub fn identity(&self) -> Vec<&str> {
         let values = self.values.values();
         values.map(|value| value.identity.as_str()).collect()
     }
 
-    /// Returns the properties in which it differs from another server of the same deployment.
-    pub fn differences(&self, other: &ServerTraits) -> Vec<TraitDifference> {
-        let mut differences = Vec::new();
-        for (name, own) in &self.values {
-            if let Some(theirs) = other.values.get(name)
-                && own.identity != theirs.identity
-            {
-                let phrases = own.phrase.clone().zip(theirs.phrase.clone());
-                differences.push(TraitDifference {
-                    name: name.clone(),
-                    phrases: phrases.map(Into::into),
-                });
-            }
-        }
-        differences
+    /// Returns the settings in which it differs from another server of the same deployment.
+    pub fn settings_unlike<'a>(&'a self, other: &'a ServerTraits) -> impl Iterator<Item = &'a str> {
+        self.values.iter().filter_map(|(name, own)| {
+            let TraitName::Setting(setting) = name else {
+                return None;
+            };
+            (own.identity != other.values.get(name)?.identity).then_some(setting.as_str())
+        })
+    }
+
+    /// Returns the `--set` that gives all servers its value of `setting`, if it states one.
+    pub fn as_override(&self, setting: &str) -> Option<ScenarioOverride> {
+        let value = self.values.get(&TraitName::Setting(setting.to_owned()))?;
+        let text = setting_text(value.stated.as_ref()?);
+        format!("{setting}={text}").parse().ok()
     }
 
     /// Forgets the settings that `--set` makes equal on all servers.
@@ -106,6 +101,15 @@ impl DrillServers {
         columns.extend(self.other_settings());
         columns.extend(self.container_traits());
         columns.extend(self.sentinel_traits(drill));
+        if self.restarts_nodes(drill) {
+            // Without `--set`, a change that is being tried leaves each position with its primary.
+            columns.push(self.column(TraitName::NextStart, |node| {
+                TraitValue::of_fact((
+                    node.unsaved_values(&ImportOptions::default()),
+                    node.settings.next_start().is_some(),
+                ))
+            }));
+        }
         columns.retain(|(_, values)| !values.iter().map(|value| &value.identity).all_equal());
 
         let traits_of = |(index, node): (usize, &ImportedNode)| ServerTraits {
@@ -141,7 +145,7 @@ impl DrillServers {
             let distinct = written.iter().unique().map(|value| {
                 let resolved = TraitValue {
                     identity: effect_of(name, *value),
-                    phrase: Some(describe_setting(name, *value)),
+                    stated: value.cloned(),
                 };
                 (*value, resolved)
             });
@@ -162,7 +166,7 @@ impl DrillServers {
         let mut columns = Vec::new();
         for name in configs.flat_map(Map::keys).unique() {
             let is_secret = is_access_setting(name);
-            let is_listed = SUCCESSOR_SETTINGS.iter().any(|listed| listed.name == name);
+            let is_listed = KnownSetting::find(name).is_some_and(|known| known.unfit().is_some());
             if !is_secret && !is_listed {
                 continue;
             }
@@ -171,7 +175,7 @@ impl DrillServers {
                 let value = node.settings.server_config.get(name);
                 TraitValue {
                     identity: value.map(Value::to_string).unwrap_or_default(),
-                    phrase: (!is_secret).then(|| describe_setting(name, value)),
+                    stated: if is_secret { None } else { value.cloned() },
                 }
             }));
         }
@@ -183,30 +187,23 @@ impl DrillServers {
             return Vec::new();
         }
 
-        let storage = self.column(TraitName::Storage, |node| {
-            let facts = node.settings.container.as_ref();
-            TraitValue::of_phrase(match facts.map(|facts| facts.storage).unwrap_or_default() {
-                VolumeLifetime::Persistent => "a persistent volume",
-                VolumeLifetime::Pod => "an emptyDir",
-                VolumeLifetime::Container => "no volume",
+        let column = |name, value: fn(&ContainerFacts) -> TraitValue| {
+            self.column(name, |node| {
+                let facts = node.settings.container.as_ref();
+                value(facts.unwrap_or(&ContainerFacts::default()))
             })
-        });
-        let restart = self.column(TraitName::RestartPolicy, |node| {
-            let facts = node.settings.container.as_ref();
-            TraitValue::of_phrase(match facts.map(|facts| facts.restart).unwrap_or_default() {
-                RestartPolicy::Unstated => "no restart policy".to_owned(),
-                RestartPolicy::Never => "no restart after a crash".to_owned(),
-                RestartPolicy::AfterSeconds(delay) => format!("a restart after {delay}s"),
-            })
-        });
-        let version = self.column(TraitName::Version, |node| {
-            let facts = node.settings.container.as_ref();
-            TraitValue::of_phrase(match facts.and_then(|facts| facts.version.as_ref()) {
-                Some(version) => format!("the version {version}"),
-                None => "an unknown version".to_owned(),
-            })
-        });
-        vec![storage, restart, version]
+        };
+        vec![
+            column(TraitName::Storage, |facts| {
+                TraitValue::of_fact(facts.storage)
+            }),
+            column(TraitName::RestartPolicy, |facts| {
+                TraitValue::of_fact(facts.restart)
+            }),
+            column(TraitName::Version, |facts| {
+                TraitValue::of_fact(&facts.version)
+            }),
+        ]
     }
 
     fn sentinel_traits(&self, drill: FailoverKind) -> Vec<TraitColumn> {
@@ -217,13 +214,8 @@ impl DrillServers {
         // A restart undoes the promotion of such a node. If the primary is one, no node does worse.
         let mut columns = Vec::new();
         if self.restarts_nodes(drill) && !self.restarts_as_replica(0) {
-            let roles = (0..self.nodes.len()).map(|index| {
-                TraitValue::of_phrase(if self.restarts_as_replica(index) {
-                    "a `replicaof` that outlasts its promotion"
-                } else {
-                    "no such setting"
-                })
-            });
+            let roles = (0..self.nodes.len()).map(|index| self.restarts_as_replica(index));
+            let roles = roles.map(TraitValue::of_fact);
             columns.push((TraitName::RestartRole, roles.collect()));
         }
 
@@ -237,10 +229,8 @@ impl DrillServers {
 
             // A server with fewer Sentinels on its host than the primary cannot do worse.
             let of_primary = count_beside(&of_nodes[0]);
-            let counts = of_nodes.iter().map(count_beside).map(|count| TraitValue {
-                identity: count.max(of_primary).to_string(),
-                phrase: Some(format!("{count} of the Sentinels on its host")),
-            });
+            let counts = of_nodes.iter().map(count_beside);
+            let counts = counts.map(|count| TraitValue::of_fact(count.max(of_primary)));
             columns.push((TraitName::Sentinels, counts.collect()));
         }
         columns
@@ -276,15 +266,6 @@ fn effect_of(name: &str, value: Option<&Value>) -> String {
     match validate_document(&scenario, "") {
         Ok(plan) => format!("{:?}", plan.nodes[0].config),
         Err(_) => format!("{value:?}"),
-    }
-}
-
-fn describe_setting(name: &str, value: Option<&Value>) -> String {
-    let listed = SUCCESSOR_SETTINGS.iter().find(|listed| listed.name == name);
-    match (value, listed) {
-        (Some(value), _) => quote_setting(name, &setting_text(value)),
-        (None, Some(listed)) => quote_setting(name, listed.default),
-        (None, None) => format!("the default `{name}`"),
     }
 }
 

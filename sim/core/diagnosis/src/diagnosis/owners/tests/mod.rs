@@ -322,8 +322,8 @@ fn owners_of_redirect_chains() {
         (Why::OwnersDisagree(SLOT, A, B), 6, false, Scenario),
         (Why::OwnersDisagree(HashSlot(8), A, B), 6, false, Servers),
         (Why::ReplicaChain, 6, false, Scenario),
-        (Why::Unknown(Vec::new()), 11, false, Scenario),
-        (Why::Unknown(Vec::new()), 6, false, Unknown),
+        (Why::Unknown, 11, false, Scenario),
+        (Why::Unknown, 6, false, Unknown),
     ] {
         let found = history.owner_of_chain(&why, WRITE, at(5)..at(end), is_mishandled);
         assert_eq!(found, owner, "{:?}", why.cause());
@@ -385,14 +385,14 @@ fn owners_of_phases() {
     let demand = Demand::new(WRITE.client, CommandKind::Publish, None);
     for (history, obstacle, of_span, owner) in [
         (&cluster, looped(LegReason::WithoutAsking), Scenario, Client),
-        (&cluster, looped(LegReason::SlotMap), Client, Servers),
+        (&cluster, looped(LegReason::Unstated), Client, Servers),
         (&automatic, cycle(vec![A]), Scenario, Servers),
         (&assigned, cycle(vec![A]), Scenario, Scenario),
         (&cluster, cycle(vec![A, B]), Scenario, Servers),
         (&cluster, idle(), Servers, Servers),
         (&cluster, unavailable(), Client, Client),
         (&automatic, unavailable(), Client, Scenario),
-        (&cluster, Obstacle::Unknown(A, Vec::new()), Client, Unknown),
+        (&cluster, Obstacle::Unknown(A), Client, Unknown),
         (&full, error(ErrorKind::MaxClients), Client, Servers),
         (&automatic, error(ErrorKind::MaxClients), Client, Client),
         (&cluster, error(ErrorKind::NoReplicas), Client, Servers),
