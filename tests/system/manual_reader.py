@@ -15,7 +15,13 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import manual_deployment
-from manual_deployment import DOWN_AFTER_MILLISECONDS, NAME, Deployment, info, is_running
+from manual_deployment import (
+    DOWN_AFTER_MILLISECONDS,
+    NAME,
+    Deployment,
+    info,
+    is_running,
+)
 from manual_fitness import Rule, Settings, find_unfit
 from manual_page import Procedures, Step, code_spans
 from plain_servers import HOST, PlainProcess
@@ -153,7 +159,8 @@ class Reader:
             # Redis 7.0 shows this flag only for a user that it has read from a rewritten file.
             listing = self._run(server, command).replace(" sanitize-payload", "")
             values[name] = "\n".join(sorted(listing.splitlines()))
-        return {name: values[name] for name in names}
+        # An older server lacks some of the settings.
+        return {name: values.get(name, "") for name in names}
 
     def _compare_servers(self, servers: list[PlainProcess], action: str) -> None:
         if code_spans(action) != ["CONFIG GET <setting>", *LISTINGS.values()]:

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use itertools::Itertools;
-use rebound_advice::steps::{Runbook, RunbookAction};
+use itertools::{Itertools, chain};
+use rebound_advice::steps::{Runbook, RunbookAction, RunbookStep};
 use rebound_batch::files;
 use rebound_drill::fixes::{
     ChangeInstructions, RecommendedChange, distinct_changes, recipe_excerpts,
@@ -41,6 +41,8 @@ struct StepsSection<'a> {
     title: String,
     facts: Vec<(&'static str, String)>,
     runbook: Option<&'a Runbook>,
+    /// The runbook's steps, in which each check of the report is stated only once.
+    steps: Vec<RunbookStep>,
 }
 
 impl<'a> StepsSection<'a> {
@@ -55,6 +57,14 @@ impl<'a> StepsSection<'a> {
             .collect_vec();
         if let Some(rollout) = &procedure.rollout {
             sections.push(Self::of_rollout(rollout));
+        }
+
+        let mut earlier = Vec::new();
+        for section in &mut sections {
+            if let Some(runbook) = section.runbook {
+                section.steps = runbook.abridged_steps(&earlier);
+                earlier.push((section.name.as_str(), runbook));
+            }
         }
         sections
     }
@@ -84,6 +94,7 @@ impl<'a> StepsSection<'a> {
                 ChangeInstructions::Runbook(runbook) => Some(runbook),
                 ChangeInstructions::ClientRecipe(_) => None,
             },
+            steps: Vec::new(),
         }
     }
 
@@ -98,6 +109,7 @@ impl<'a> StepsSection<'a> {
             title: "finish and check".to_owned(),
             facts,
             runbook: Some(rollout),
+            steps: Vec::new(),
         }
     }
 
@@ -113,9 +125,7 @@ impl<'a> StepsSection<'a> {
         let mut evidence = facts
             .map(|(label, text)| RowFact::prose(label, text))
             .collect_vec();
-        if let Some(runbook) = self.runbook {
-            evidence.extend(step_facts(runbook));
-        }
+        evidence.extend(step_facts(&self.steps));
 
         TrialRow {
             name: self.name.clone(),
@@ -139,7 +149,8 @@ fn defects_section(report: &InitReport) -> String {
     let risks = report.risks.iter();
     let items = risks
         .filter(|risk| risk.defect.is_some() && !has_change(risk))
-        .map(|risk| format!("- {}\n", markdown::readable_paragraph(&risk.why)))
+        .map(|risk| chain!([&risk.why], &risk.fix).join(" "))
+        .map(|text| format!("- {}\n", markdown::readable_paragraph(&text)))
         .join("");
 
     if items.is_empty() {
@@ -184,8 +195,7 @@ pub fn markdown(report: &InitReport, prose: fn(&str) -> String) -> String {
             text += &format!("- **{label}:** {}\n", prose(fact));
         }
 
-        let steps = section.runbook.iter().flat_map(|runbook| &runbook.steps);
-        for (number, step) in (1..).zip(steps) {
+        for (number, step) in (1..).zip(&section.steps) {
             text += &format!("\n{number}. {}:\n", prose(&step.on.to_string()));
             for action in &step.actions {
                 text += &format!("    - {}\n", prose(&action.to_string()));
@@ -249,9 +259,9 @@ pub fn details_for(drill: &str, report: &InitReport) -> Vec<(&'static str, Strin
     details
 }
 
-fn step_facts(runbook: &Runbook) -> Vec<RowFact> {
+fn step_facts(steps: &[RunbookStep]) -> Vec<RowFact> {
     let mut facts = Vec::new();
-    for (number, step) in (1..).zip(&runbook.steps) {
+    for (number, step) in (1..).zip(steps) {
         let mut heading = format!("{number}. {}:", step.on);
         let mut lines = Vec::new();
         for action in &step.actions {

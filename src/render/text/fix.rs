@@ -101,7 +101,7 @@ fn describe_runbook(runbook: &Runbook) -> Vec<String> {
     if !runbook.preconditions.is_empty() {
         sentences.push(format!("Needs: {}", runbook.preconditions.join(" ")));
     }
-    for (number, step) in (1..).zip(&runbook.steps) {
+    for (number, step) in (1..).zip(runbook.abridged_steps(&[])) {
         sentences.push(format!("Step {number}. {step}"));
     }
     sentences

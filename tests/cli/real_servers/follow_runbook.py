@@ -194,6 +194,7 @@ class Operator:
             "<new-primary-port>": lambda: current_primary()[1],
             "<replicas>": lambda: len(self.processes("each-replica")),
             "<setting>": lambda: "*",
+            "<sentinel-user>": lambda: "default",
             "<password>": lambda: PASSWORD,
             "<run-id>": lambda: self.run_id,
             "<usual-priority>": lambda: self.usual_priority,

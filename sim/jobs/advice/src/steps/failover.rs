@@ -4,7 +4,7 @@
 
 use itertools::Itertools;
 use rebound_sim::scenario::Plan;
-use rebound_trial::fitness::{PromotionMode, SuccessorSetting};
+use rebound_trial::fitness::{KnownSetting, PromotionMode};
 
 use super::checks::DeploymentCheck;
 use super::procedure::{AFTER_DEMOTION, COORDINATION_PERMISSIONS, DEMOTE, PAUSE};
@@ -80,8 +80,10 @@ pub(super) fn prepare(check: DeploymentCheck<'_>, runbook: &mut Runbook) {
     };
 
     if check.replicas > 0 {
-        let mut queries = vec!["CONFIG GET <setting>"];
-        queries.extend(SuccessorSetting::of(mode).filter_map(|setting| setting.query));
+        add_route_check(runbook);
+
+        let queries = KnownSetting::harmful(mode).filter_map(|setting| setting.query);
+        let queries = queries.unique().collect_vec();
         let comparison = inspect(&queries, "Stop if a rule below applies.");
         runbook.add_step(EachNode, [comparison]);
         runbook.add(EachNode, unfitness_rules(mode));
@@ -100,6 +102,23 @@ pub(super) fn prepare(check: DeploymentCheck<'_>, runbook: &mut Runbook) {
     }
 }
 
+/// Replicas connect to their primary, so only a failover uses the opposite direction.
+fn add_route_check(runbook: &mut Runbook) {
+    runbook.require(
+        "A replica's address is the one that the primary lists in `INFO replication`, or in \
+         `CLUSTER NODES` in a cluster. Connect to it from the primary's host.",
+    );
+    let check = inspect(
+        &["valkey-cli -h <replica-ip> -p <replica-port> INFO server"],
+        "Stop unless each replica answers with its own `run_id`.",
+    );
+    runbook.add_step(Primary, [check]);
+    runbook.at_stop(
+        "Repair the route, or the address that the replica announces. A failover to it can block \
+         writes.",
+    );
+}
+
 /// Adds the step that makes a Sentinel's failover last. Sentinel edits the new primary's file, but an
 /// argument overrides that.
 fn keep_role(runbook: &mut Runbook) {
@@ -111,9 +130,12 @@ fn keep_role(runbook: &mut Runbook) {
 
 /// Returns one rule for each harm that a setting can do.
 fn unfitness_rules(mode: PromotionMode) -> Vec<RunbookAction> {
-    let settings = SuccessorSetting::of(mode).collect_vec();
+    let settings = KnownSetting::harmful(mode).filter(|setting| setting.query.is_some());
+    let settings = settings.collect_vec();
     let mut rules = Vec::new();
-    for of_harm in settings.chunk_by(|setting, next| setting.harm == next.harm) {
+    for of_harm in
+        settings.chunk_by(|setting, next| setting.harm == next.harm && setting.modes == next.modes)
+    {
         let scope = match of_harm[0].modes {
             [PromotionMode::Sentinel] => "With Sentinel, ",
             [PromotionMode::Cluster] => "In a cluster, ",
@@ -122,7 +144,7 @@ fn unfitness_rules(mode: PromotionMode) -> Vec<RunbookAction> {
         };
         let conditions = of_harm
             .chunk_by(|setting, next| {
-                setting.unfit == next.unfit && setting.unused_with == next.unused_with
+                setting.verdict == next.verdict && setting.unused_with == next.unused_with
             })
             .map(describe_condition)
             .join("; or ");
@@ -132,11 +154,11 @@ fn unfitness_rules(mode: PromotionMode) -> Vec<RunbookAction> {
 }
 
 /// Returns the clause for settings that differ only in their names.
-fn describe_condition(settings: &[&SuccessorSetting]) -> String {
+fn describe_condition(settings: &[&KnownSetting]) -> String {
     let names = settings.iter().map(|setting| setting.name).join("` or `");
-    let mut clause = format!("`{names}` is {}", settings[0].unfit);
+    let mut clause = format!("`{names}` is {}", settings[0].unfit().unwrap_or_default());
     if let Some((name, value)) = settings[0].unused_with {
-        clause += &format!(" (unless it has `{name} {value}`)");
+        clause += &format!(" (among servers without `{name} {value}`)");
     }
     clause
 }
@@ -150,9 +172,21 @@ fn await_new_primary(service: &str) -> RunbookAction {
 fn coordinate(service: &str, runbook: &mut Runbook) {
     runbook.require("The Sentinels run Valkey 9.0 or later.");
     runbook.require(format!(
-        "If they log in as an ACL user, run `ACL SETUSER <user> {COORDINATION_PERMISSIONS}` on each \
-         node, and save that rule. Without it, Sentinel replies OK but does not fail over."
+        "`<sentinel-user>` is their `auth-user`, or else `default`. It has \
+         `{COORDINATION_PERMISSIONS}` on each node."
     ));
+
+    let dry_runs = [
+        "ACL DRYRUN <sentinel-user> FAILOVER",
+        "ACL DRYRUN <sentinel-user> CLIENT PAUSE 1",
+        "ACL DRYRUN <sentinel-user> CLIENT UNPAUSE",
+    ];
+    let is_allowed = inspect(&dry_runs, "Stop unless each reply is `OK`.");
+    runbook.add_step(EachNode, [is_allowed]);
+    runbook.at_stop(
+        "Allow that user the command, and save the rule. Otherwise Sentinel replies OK but does not \
+         fail over.",
+    );
 
     let failover = run(format!("SENTINEL FAILOVER {service} COORDINATED"));
     runbook.add_step(OneSentinel, [failover]);
@@ -164,11 +198,14 @@ fn coordinate(service: &str, runbook: &mut Runbook) {
          Start the target only once each Sentinel has `status=ok`.",
     );
 
-    // While the old primary is paused, it applies none of the new one's writes.
+    // While the old primary is paused, it applies none of the new one's writes. Before 8.1, only
+    // its offset shows that.
     let follows = await_reply("INFO replication", &["role:slave", "master_link_status:up"]);
-    let is_unpaused = await_reply("INFO clients", &["paused_actions:none"]);
-    runbook.add_step(OldPrimary, [follows, is_unpaused]);
-    runbook.at_stop("Follow \"Reconnect a replica\" in docs/procedures.md.");
+    runbook.add_step(OldPrimary, [follows, RunbookAction::AwaitCatchUp]);
+    runbook.at_stop(
+        "If its link is up, run `CLIENT UNPAUSE` on it. Otherwise follow \"Reconnect a replica\" in \
+         docs/procedures.md.",
+    );
 }
 
 fn pause_and_fail_over(service: &str, runbook: &mut Runbook) {

@@ -11,10 +11,10 @@ mod site;
 mod topology;
 
 pub use failover::HandOverProcedure;
-pub use procedure::COORDINATION_PERMISSIONS;
 pub(crate) use procedure::{
     AFTER_DEMOTION, DISCONNECT, FAILOVER_TIMEOUT, PAUSE, REDISCOVERY_SECONDS, REWRITE,
 };
+pub use procedure::{COORDINATION_PERMISSIONS, MOVE_TO_VOLUMES};
 pub use rollout::PendingRollout;
 pub(crate) use runbook::{MODULE_CAVEAT, await_replication, manual};
 pub use runbook::{Runbook, RunbookAction, RunbookStep, RunbookTarget};

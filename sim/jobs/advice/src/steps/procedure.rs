@@ -1,4 +1,8 @@
-//! The commands with which an operator moves a primary's role on purpose.
+//! The commands with which an operator moves a primary's role or its data on purpose.
+
+/// The reference to the steps that replace servers without volumes, by a backup and its restoration.
+pub const MOVE_TO_VOLUMES: &str =
+    "To keep the data, follow \"Move the data to volumes\" in docs/procedures.md.";
 
 /// The pause must last until the old primary is stopped, disconnected or a replica.
 pub(crate) const PAUSE: &str = "CLIENT PAUSE 25000 WRITE";

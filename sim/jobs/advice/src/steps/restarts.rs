@@ -4,7 +4,7 @@ use rebound_sim::scenario::Plan;
 
 use super::checks::DeploymentCheck;
 use super::failover::{self, HandOverProcedure};
-use super::procedure::{DEMOTE, DISCONNECT};
+use super::procedure::{DEMOTE, DISCONNECT, MOVE_TO_VOLUMES};
 use super::rollout::PendingRollout;
 use super::runbook::RunbookTarget::{
     Configuration, ConfiguredPrimary, EachReplica, EachSentinel, OldPrimary, Primary,
@@ -22,10 +22,6 @@ const RESTART_MILLIS: u64 = 600_000;
 
 /// The way in which a process starts again, as a phrase that follows "start it".
 const EDITED: &str = "with the edited configuration";
-
-const LOSES_DIRECTORY: &str = "Do not deploy the edits while you need the data: a replaced node loses \
-    its directory, and no order of restarts makes up for that here. Follow \"Save the data\" in \
-    docs/procedures.md first, and plan a restore.";
 
 /// The way in which the primary gets its restart.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -55,13 +51,17 @@ impl RestartOrder<'_> {
         } else {
             None
         };
+        if restarts_nodes && primary.is_none() {
+            let restore = manual(format!(
+                "Do not restart a node yet: it would lose its data. {MOVE_TO_VOLUMES} Deploy the \
+                 edits in its step 4."
+            ));
+            runbook.add(Configuration, [restore]);
+            return Some("The service is down from the backup until it has been restored.".into());
+        }
+
         let platform = &self.site.platform;
-        let obstacle = if restarts_nodes && primary.is_none() {
-            Some(LOSES_DIRECTORY)
-        } else {
-            platform.obstacle.as_deref()
-        };
-        if let Some(obstacle) = obstacle {
+        if let Some(obstacle) = &platform.obstacle {
             runbook.add(Configuration, [manual(obstacle)]);
             return Some(
                 "The restarts have no steps, so their effect on writes is unknown.".into(),

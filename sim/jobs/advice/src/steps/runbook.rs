@@ -124,6 +124,31 @@ impl Runbook {
         }
     }
 
+    /// Returns the steps for a reader. A check that an earlier step has stated, here or in one of the
+    /// named `earlier` runbooks, keeps its number and refers to that step.
+    pub fn abridged_steps(&self, earlier: &[(&str, &Runbook)]) -> Vec<RunbookStep> {
+        let mut steps = self.steps.clone();
+        for (index, step) in steps.iter_mut().enumerate() {
+            if !step.is_check() {
+                continue;
+            }
+
+            let number_in = |steps: &[RunbookStep]| {
+                let position = steps.iter().position(|stated| stated == step)?;
+                Some(position + 1)
+            };
+            let elsewhere = earlier.iter().find_map(|(name, runbook)| {
+                Some(format!("{} of {name}", number_in(&runbook.steps)?))
+            });
+            let here = number_in(&self.steps[..index]).map(|number| number.to_string());
+            if let Some(place) = elsewhere.or(here) {
+                step.actions = vec![manual(format!("Check as in step {place}."))];
+                step.at_stop = None;
+            }
+        }
+        steps
+    }
+
     pub(crate) fn require(&mut self, precondition: impl Into<String>) {
         let precondition = precondition.into();
         if !self.preconditions.contains(&precondition) {
@@ -252,28 +277,22 @@ impl Runbook {
     }
 }
 
+impl RunbookStep {
+    /// Returns whether it can stop the operator, and changes no process.
+    fn is_check(&self) -> bool {
+        use RunbookAction::{Restart, Run};
+
+        let mut actions = self.actions.iter();
+        self.at_stop.is_some() && !actions.any(|own| matches!(own, Run { .. } | Restart { .. }))
+    }
+}
+
 impl RunbookTarget {
     fn is_sentinel(self) -> bool {
         matches!(
             self,
             Self::EachSentinel | Self::OneSentinel | Self::NewSentinel
         )
-    }
-
-    fn noun(self) -> &'static str {
-        match self {
-            Self::EachNode => "every node",
-            Self::EachReplica => "every replica",
-            Self::OneReplica => "that replica",
-            Self::Primary => "the primary",
-            Self::ConfiguredPrimary => "the configured primary",
-            Self::OldPrimary => "the old primary",
-            Self::NewNode => "every new node",
-            Self::EachSentinel => "every Sentinel",
-            Self::OneSentinel => "that Sentinel",
-            Self::NewSentinel => "every new Sentinel",
-            Self::Configuration => "your configuration",
-        }
     }
 }
 
@@ -299,11 +318,14 @@ fn acl_rule(command: &str) -> Option<String> {
         return Some("+cluster|nodes".to_owned());
     }
 
-    let command = command.to_ascii_lowercase();
-    let mut words = command.split(' ');
+    // The options of `valkey-cli` can precede the command, which is in capitals.
+    let mut words = command
+        .split(' ')
+        .skip_while(|word| !word.starts_with(char::is_uppercase))
+        .map(str::to_ascii_lowercase);
     let name = words.next()?;
     if matches!(
-        name,
+        name.as_str(),
         "acl" | "client" | "cluster" | "config" | "module" | "sentinel"
     ) {
         return Some(format!("+{name}|{}", words.next()?));
@@ -321,9 +343,8 @@ impl fmt::Display for RunbookAction {
             }
             Self::Confirm { on, command, shows } => write!(
                 f,
-                "Check that `{command}` shows `{}` on {}. If it does not, begin again at step 1.",
-                shows.join("`, `"),
-                on.noun()
+                "{on}, check that `{command}` shows `{}`. If it does not, begin again at step 1.",
+                shows.join("`, `")
             ),
             Self::Inspect { commands, result } => {
                 write!(f, "Run `{}`. {result}", commands.join("`, `"))

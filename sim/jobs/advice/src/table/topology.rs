@@ -164,12 +164,7 @@ pub(super) const ROWS: &[Remedy] = &[
     Remedy {
         name: "persistent-volume",
         causes: &[LossInRestart],
-        // A replica must hold the data during the move, and a cluster node would lose its identity.
-        applies: |at| {
-            lacks_volume(at.plan)
-                && at.plan.sentinel.is_some()
-                && fewest_replicas(at.plan) > Some(0)
-        },
+        applies: |at| lacks_volume(at.plan),
         edit: Edit::Topology {
             label: Fixed("`appendonly yes` on a persistent volume"),
             patch: |_| {
@@ -180,7 +175,8 @@ pub(super) const ROWS: &[Remedy] = &[
             },
         },
         sentence: Fixed("Give each node a volume, and make it log its writes there."),
-        price: "The move takes a failover. Afterwards, each write goes to the disk.",
+        price: "The move takes a failover, or an outage for a restore. Afterwards, each write goes \
+                to the disk.",
         steps: Steps::Topology(TopologyChange::PersistentVolume),
         properties: &[SuitsDeployments, NeedsOrder, NeedsRestart],
         ..ROW

@@ -4,7 +4,9 @@
 //! fix must rest on one.
 
 use rebound_advice::rule::HarmKind;
+use rebound_advice::steps::MOVE_TO_VOLUMES;
 use rebound_batch::Error;
+use rebound_import::defect::DefectKind::{NoVolume, UnnamedVolume};
 
 use super::procedure::ChangeProcedure;
 use super::search::{RemedySearch, SearchStage};
@@ -82,6 +84,9 @@ impl<'a> ReportSearch<'a> {
     pub fn treat(&mut self, index: usize, risk: &mut DrillRisk) -> Result<Vec<DrillAdvice>, Error> {
         // A risk that only the files show has its fix in its own words, and no figure to improve.
         if risk.drills.is_empty() {
+            if matches!(risk.defect, Some(NoVolume | UnnamedVolume)) {
+                risk.fix = Some(MOVE_TO_VOLUMES.to_owned());
+            }
             return Ok(Vec::new());
         }
 

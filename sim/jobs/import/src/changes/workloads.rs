@@ -4,7 +4,7 @@
 
 use itertools::Itertools;
 use rebound_advice::remedy::Remedy;
-use rebound_advice::steps::TopologyChange;
+use rebound_advice::steps::{MOVE_TO_VOLUMES, TopologyChange};
 
 use super::draft::EditedInputs;
 use crate::files::containers::PodSpec;
@@ -52,9 +52,8 @@ pub(crate) fn obstacle(draft: &EditedInputs, change: &Remedy) -> Option<String> 
     let needs_claims = change.topology() == Some(TopologyChange::PersistentVolume);
     (needs_claims && !is_compose).then(|| {
         format!(
-            "Only a StatefulSet gives each pod its own volume. Rebound has no tested steps for the \
-             move from {}. Back up the data, and plan it with \
-             https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/.",
+            "Only a StatefulSet gives each pod its own volume, so replace {} by one. \
+             {MOVE_TO_VOLUMES}",
             other.title()
         )
     })

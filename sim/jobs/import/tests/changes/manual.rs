@@ -1,10 +1,12 @@
 //! The failovers of `docs/procedures.md` have the steps that runbooks print.
 
+use std::collections::BTreeSet;
+
 use itertools::Itertools;
 use rebound_advice::remedy::Remedy;
 use rebound_advice::steps::{RunbookAction, RunbookStep, RunbookTarget};
 use rebound_sim::scenario::parse;
-use rebound_trial::fitness::SUCCESSOR_SETTINGS;
+use rebound_trial::fitness::KnownSetting;
 use serde_json::json;
 
 use crate::REPOSITORY;
@@ -75,7 +77,7 @@ fn target_of(place: &str, mode: FailoverMode) -> Option<RunbookTarget> {
         "Each server" => RunbookTarget::EachNode,
         "Each replica" => RunbookTarget::EachReplica,
         "The target" => RunbookTarget::OneReplica,
-        "The primary" | "The new primary" => RunbookTarget::Primary,
+        "The primary" | "The primary's host" | "The new primary" => RunbookTarget::Primary,
         "The old primary" => RunbookTarget::OldPrimary,
         "Each Sentinel" => RunbookTarget::EachSentinel,
         "One Sentinel" => RunbookTarget::OneSentinel,
@@ -141,7 +143,8 @@ fn describe_action(action: &RunbookAction, is_first: bool) -> Option<String> {
         }
         RunbookAction::AwaitCatchUp => {
             let result = action.to_string().replace(" in `INFO replication`", "");
-            format!("`INFO replication` {result}")
+            let command = if is_first { "`INFO replication` " } else { "" };
+            format!("{command}{result}")
         }
         RunbookAction::Inspect { commands, result } => {
             format!("`{}` {result}", commands.join("`, `"))
@@ -196,12 +199,15 @@ fn the_manual_and_the_runbooks_have_a_rule_for_each_setting_of_a_successor() {
         .filter(|step| matches!(step.actions[0], RunbookAction::Inspect { .. }))
         .flat_map(|step| &step.actions[1..])
         .map(ToString::to_string)
-        .unique()
-        .collect_vec();
-    assert_eq!(of_page.join("\n"), of_runbooks.join("\n"));
+        .collect::<BTreeSet<_>>();
+    assert_eq!(
+        of_page.iter().cloned().collect::<BTreeSet<_>>(),
+        of_runbooks
+    );
 
-    for setting in SUCCESSOR_SETTINGS {
-        let name = format!("`{}`", setting.name);
+    let is_listed = |setting: &&KnownSetting| setting.unfit().is_some() && setting.query.is_some();
+    for setting in KnownSetting::all().iter().filter(is_listed) {
+        let name = format!("`{}` ", setting.name);
         let rule = of_page.iter().find(|rule| rule.contains(&name));
         assert!(rule.expect(&name).ends_with(setting.harm), "{name}");
     }
