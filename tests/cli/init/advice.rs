@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 use serde_json::Value;
 
-use super::{lab, table, warnings};
+use super::{Lab, lab, table, warnings};
 use crate::rows::{FORMATS, all_formats};
 
 const LOAD: &str = "--clients 1 --set pace.closed.think=100ms --seeds 1 --max-lost-writes 0";
@@ -48,6 +48,55 @@ fn an_unseen_setting_gets_its_condition_its_figures_and_its_steps_in_every_forma
     }
 }
 
+/// Returns the report of a drill, and its file of changes.
+fn report_and_changes(lab: &Lab, arguments: &str) -> (String, String) {
+    let line = format!("rebound drill {arguments} --client redis-py {LOAD}");
+    let report = lab.shell(&line).stdout;
+    let mut words = report.split_whitespace();
+    let file = words.find(|word| word.starts_with("rebound-drill/changes-"));
+    let changes = lab.read(file.expect(&report).trim_end_matches('.'));
+    (report.split_whitespace().join(" "), changes)
+}
+
+#[test]
+fn the_changes_state_a_repeated_check_once() {
+    let (_, changes) = report_and_changes(
+        &lab(),
+        "sentinel-fast.conf --set down-after-milliseconds=5000 --replicas 1 --from 9.0 \
+         --drill quick-restart,planned-failover --no-variations",
+    );
+
+    for check in ["SENTINEL CKQUORUM", "Stop if a rule below applies"] {
+        assert_eq!(changes.matches(check).count(), 1, "{check}: {changes}");
+    }
+    let (_, last) = changes.split_once("### Last").expect(&changes);
+    assert!(last.contains("Check as in step 1 of Change 2."), "{last}");
+}
+
+#[test]
+fn a_missing_volume_gets_the_steps_of_a_restore() {
+    let lab = lab();
+    for (kind, drill) in [
+        ("StatefulSet", "all-pods-restart"),
+        ("Deployment", "all-pods-restart"),
+        ("StatefulSet", "client-partition"),
+    ] {
+        let manifest = format!(
+            "apiVersion: apps/v1\nkind: {kind}\nmetadata: {{name: db}}\nspec:\n  template:\n    \
+             spec:\n      containers: [{{name: db, image: 'valkey/valkey:9.1'}}]\n"
+        );
+        lab.write("db.yaml", &manifest);
+        let (report, changes) = report_and_changes(&lab, &format!("db.yaml --drill {drill}"));
+
+        let steps = "follow \"Move the data to volumes\"";
+        assert!(changes.contains(steps), "{kind} {drill}: {changes}");
+        assert!(
+            report.contains(steps) || report.contains("persistent volume (change 1)"),
+            "{kind} {drill}: {report}"
+        );
+    }
+}
+
 #[test]
 fn a_coordinated_failover_names_the_sentinels_permissions() {
     let found = advice("sentinel-slow.conf --from 9.0 --drill planned-failover");
@@ -63,17 +112,19 @@ fn a_coordinated_failover_names_the_sentinels_permissions() {
 }
 
 #[test]
-#[ignore = "slow: runs every drill with each remedy"]
 fn a_proxy_closes_its_sessions_and_no_pause_is_left_to_expire() {
     let found = all_advice(
         "--mode sentinel --replicas 1 role-check.cfg --set down-after-milliseconds=5000 --from 7.2 \
          --client ioredis --drill planned-failover",
     );
 
-    assert_eq!(
-        found[0]["remedy"]["with"],
-        "`on-marked-down shutdown-sessions`"
-    );
+    // The fix in the deployment comes first, and is measured without the recipe too.
+    let remedy = &found[0]["remedy"];
+    let option = "`on-marked-down shutdown-sessions`";
+    assert_eq!(remedy["changes"][0]["with"], option, "{remedy}");
+    assert!(remedy["changes"][1]["client_recipe"].is_object());
+    assert!(remedy["without_recipe"]["write_outage"]["ns"].is_u64());
+
     assert_eq!(
         found[1]["remedy"]["with"],
         "the procedure \"pause, fail over, then demote\""

@@ -7,6 +7,7 @@ use rebound_advice::search::{self, ChangeExperiment, ChangeProposal};
 use rebound_advice::symptom::{HarmSymptoms, Symptom};
 use rebound_batch::Error;
 use rebound_sim::scenario::Plan;
+use rebound_trial::figures::FailoverFigures;
 
 use super::change::is_trade_off;
 use super::runs::AdviceRuns;
@@ -82,6 +83,38 @@ impl DrillExperiment<'_> {
             .confirm(&proposal.changes)?
             .unwrap_or(ChangeAssessment::NO_GAIN);
         Ok(proposal.assessment.is_accepted().then_some(proposal))
+    }
+
+    /// An operator often cannot change the application. If `found` has only recipes, this puts changes
+    /// of the deployment before them that help by themselves, and returns the answer with only those.
+    pub fn add_deployment_fix(
+        &mut self,
+        found: &mut ChangeProposal<Change>,
+    ) -> Result<Option<FailoverFigures>, Error> {
+        if found.changes.iter().any(|change| change.recipe.is_none()) {
+            return Ok(None);
+        }
+
+        // A procedure comes last, because it is of no use in an accident.
+        let candidates = &mut self.candidates;
+        candidates.retain(|change| change.recipe.is_none() && !is_trade_off(change));
+        candidates.sort_by_key(|change| change.remedy.is_procedure());
+        let Some(own) = self.find()?.filter(|own| !own.assessment.has_price) else {
+            return Ok(None);
+        };
+
+        let changes = [own.changes.as_slice(), &found.changes].concat();
+        let least_effect = found.assessment.effect.min(self.goal());
+        let is_as_good = self.confirm(&changes)?.is_some_and(|together| {
+            together.effect >= least_effect && together.has_price == found.assessment.has_price
+        });
+        if !is_as_good {
+            return Ok(None);
+        }
+
+        found.changes = changes;
+        let drill = self.target.row.failover;
+        self.runs.measure(drill, &in_order(&own.changes))
     }
 
     /// Returns a change that may make a withheld one safe: restarts then keep the data or the roles, or

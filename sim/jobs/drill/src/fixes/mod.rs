@@ -87,6 +87,9 @@ pub struct DrillRemedy {
     details: String,
     /// The drill's answer after these changes and all with lower numbers.
     harm: FailoverFigures,
+    /// That answer without the recipe among these changes, if the others help by themselves.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    without_recipe: Option<FailoverFigures>,
     /// The values of `--set` that are part of those changes.
     set: Vec<String>,
     /// The drills that get worse.

@@ -237,13 +237,19 @@ impl<'a> RemedySearch<'a> {
             return Ok(None);
         };
 
+        let without_recipe = experiment.add_deployment_fix(&mut found)?;
         found.changes = in_order(&found.changes);
         let mut checked = experiment.checked.into_iter();
         let (_, findings) = checked
             .find(|(changes, _)| *changes == found.changes)
             .expect("they were confirmed");
-        self.recommend(target.row.failover, &found, &findings, &drill.plan, advice)
-            .map(Some)
+        let remedy = self.recommend(target.row.failover, &found, &findings, &drill.plan, advice)?;
+
+        // Its figures are of this drill, so the uses of the remedy for others lack them.
+        Ok(Some(DrillRemedy {
+            without_recipe,
+            ..remedy
+        }))
     }
 
     fn admitted(&self, stage: SearchStage) -> AdmittedChanges {

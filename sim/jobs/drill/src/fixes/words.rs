@@ -109,7 +109,7 @@ impl RecommendedChange {
                 "{} {} {} Cost: {}",
                 runbook.purpose,
                 runbook.preconditions.join(" "),
-                runbook.steps.iter().join(" "),
+                runbook.abridged_steps(&[]).iter().join(" "),
                 runbook.price
             ),
             ChangeInstructions::ClientRecipe(recipe) => describe_recipe(recipe),
@@ -148,6 +148,11 @@ impl DrillRemedy {
         };
         let mut numbers = self.changes.iter().map(|change| change.number);
         format!("{noun} {}", numbers.join(" and "))
+    }
+
+    pub(super) fn describe_without_recipe(&self) -> Option<String> {
+        let outage = self.without_recipe.as_ref()?.describe_outage();
+        Some(format!("If you cannot follow the recipe, it {outage}."))
     }
 
     fn effect(&self, drill: &str, after: &FailoverFigures) -> String {
@@ -251,6 +256,11 @@ impl RecommendedChange {
                 "effect",
                 format!("{effect} Today it {}.", advice.harm.describe()),
             ));
+            facts.extend(
+                remedy
+                    .describe_without_recipe()
+                    .map(|text| ("effect", text)),
+            );
         }
 
         // Every use of a change has the costs of its first one.
