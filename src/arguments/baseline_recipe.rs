@@ -7,7 +7,7 @@ use rebound_sim::text::mask_secrets;
 use super::baseline::BaselineArguments;
 use super::stdin;
 use crate::output::{mask_passwords, typed_words};
-use crate::render::text::baseline;
+use crate::render::text::format::wrap;
 
 /// The options that the commands set themselves, and that take a value.
 const REPLACED_OPTIONS: [&str; 6] = [
@@ -35,7 +35,9 @@ pub fn offer_baseline(
     let file = given.as_deref().unwrap_or(default_file);
 
     let (record, compare) = commands(&typed_words(), file, size);
-    baseline::offer(&record, &compare)
+    let advice = "If you cannot remove the remaining failures, record a baseline. In CI, the second \
+                  command then fails only if they grow or others appear:";
+    format!("{}  {record}\n  {compare}\n", wrap(advice, ""))
 }
 
 /// Returns a command that records the known failures, and one that fails only for others.
@@ -48,8 +50,9 @@ fn commands(words: &[String], file: &str, size: &[String]) -> (String, String) {
     let options = kept_options(options);
 
     let command = |added: &str| {
-        let quoted = |word: &String| shell_word(&mask_secrets(&mask_passwords(word)));
-        let before = chain!(&options, size).map(quoted);
+        let mut passwords = 0;
+        let mut quoted = |word: &String| quote_without_secrets(word, &mut passwords);
+        let before = chain!(&options, size).map(&mut quoted).collect_vec();
         let mut all = chain!(before, [added.to_owned()], program.iter().map(quoted));
         escape(&format!("rebound {}", all.join(" ")))
     };
@@ -59,6 +62,33 @@ fn commands(words: &[String], file: &str, size: &[String]) -> (String, String) {
     let record = command(&format!("--format json --out {file}"));
     let compare = command(&format!("--since {file}"));
     (record, compare)
+}
+
+/// Quotes `word` so that the shell takes each secret from a variable. `passwords` counts those that
+/// had no name.
+fn quote_without_secrets(word: &str, passwords: &mut usize) -> String {
+    let mut masked = mask_secrets(&mask_passwords(word)).into_owned();
+    if masked == word {
+        return shell_word(word);
+    }
+    while masked.contains("***") {
+        *passwords += 1;
+        masked = masked.replacen("***", &format!("${{PASSWORD_{passwords}}}"), 1);
+    }
+
+    let mut quoted = String::new();
+    for piece in masked.split_inclusive('}') {
+        if let Some((text, name)) = piece.trim_end_matches('}').rsplit_once("${")
+            && shell_word(name) == name
+            && !word.contains(&piece[text.len()..])
+        {
+            quoted += shell_word(text).trim_start_matches("''");
+            quoted += &format!("\"${{{name}:?}}\"");
+        } else {
+            quoted += &shell_word(piece);
+        }
+    }
+    quoted
 }
 
 /// Drops the replaced options, and the value of each `--env`, which is a secret.

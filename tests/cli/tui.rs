@@ -303,6 +303,22 @@ fn a_clean_run_exits_with_0() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn the_screen_shows_no_secret_of_a_program() {
+    let lab = Lab::new();
+    let script = "echo refused $1 $TOKEN >&2; exit 1";
+    let program = ["--", "sh", "-c", script, "--password", "Zq7option"];
+    let options = ["tui", CLEAN, "--env", "TOKEN=Zq7token"];
+
+    let arguments = [&options[..], &program].concat();
+    let mut session = Session::start(&lab.path(""), &arguments, (200, 50));
+    let text = session.shows("refused ${REBOUND_COMMAND_PASSWORD} ${TOKEN}");
+    assert!(!text.contains("Zq7"), "{text}");
+    session.keys.write_all(b"q").expect("keys taken");
+    assert_eq!(session.end().exit_code(), 1);
+}
+
+#[test]
 fn the_terminal_is_restored_on_every_exit() {
     let lab = Lab::new();
     let window = ["--until", "1.4s"];

@@ -53,7 +53,7 @@ fn lab() -> Lab {
 fn assert_no_leak(lab: &Lab, arguments: &str) -> String {
     let ended = lab.shell(&format!(
         "mkdir -p out; {ENVIRONMENT} rebound {arguments} 2>&1; code=$?
-         find . -type f ! -path ./s.json ! -name leak.sh ! -name written -print -exec cat {{}} + >&2
+         find . -type f ! -path ./s.json ! -name leak.sh ! -name written ! -name '*.conf' -print -exec cat {{}} + >&2
          exit $code"
     ));
     assert!(
@@ -86,6 +86,8 @@ fn no_command_that_runs_a_program_shows_a_secret() {
         format!("check s.json --scenarios . --keep --seed 1 {CI_OUTPUTS}"),
         "sweep s.json --seeds 1 --json".to_owned(),
         "run s.json -v".to_owned(),
+        "cause s.json".to_owned(),
+        "cause s.json --json".to_owned(),
         "replay s.json --all".to_owned(),
         "replay s.json --all --format json".to_owned(),
         "replay s.json --all --format svg".to_owned(),
@@ -147,6 +149,82 @@ fn a_recording_has_no_password_and_its_logins_keep_their_outcomes() {
     let story = assert_no_leak(&lab, "replay out/session.json --all");
     assert_in_order(&story, &["WRONGPASS", "SET"]);
     assert!(!story.contains("NOAUTH"), "{story}");
+}
+
+#[test]
+fn a_recording_has_no_hash_of_a_password() {
+    let lab = lab();
+    let hash = "a7".repeat(32);
+    lab.write(
+        "leak.sh",
+        &format!(
+            "exec 3<> /dev/tcp/$REBOUND_HOST/$REBOUND_PORT
+             echo 'ACL SETUSER app on #{hash} !{hash}' >&3; read -r -t 1 <&3"
+        ),
+    );
+    lab.shell("rebound serve s.json --record session.json -- bash leak.sh");
+
+    let session = lab.read("session.json");
+    assert!(session.contains("SETUSER"), "{session}");
+    assert!(!session.contains(&hash), "{session}");
+}
+
+#[test]
+fn no_command_that_reads_a_deployment_shows_a_secret() {
+    let files = "valkey.conf sentinel.conf --set 'user=app on >Zq7account ~* &* +@all'";
+    let drill = format!("drill {files} --drill quick-restart --clients 1 --seeds 1");
+    let commands = [
+        format!("init {files} --out out/s.yaml"),
+        format!("{drill} {CI_OUTPUTS} --resume out/checkpoint"),
+        format!("{drill} --json --no-advice"),
+        format!("init {files} --json"),
+    ];
+    for command in &commands[..few_or_more(1, commands.len())] {
+        let lab = Lab::empty();
+        lab.write(
+            "valkey.conf",
+            "requirepass Zq7config\nmasterauth Zq7config\nuser own on >Zq7user ~* +@all\n\
+             tls-key-file-pass Zq7key\nrename-command FLUSHALL Zq7renamed\n",
+        );
+        lab.write(
+            "sentinel.conf",
+            "sentinel monitor prod 10.0.0.1 6379 2\nsentinel auth-pass prod Zq7config\n\
+             requirepass Zq7sentinel\nsentinel sentinel-pass Zq7sentinel\n",
+        );
+        assert_no_leak(&lab, command);
+    }
+}
+
+#[test]
+fn the_command_of_a_baseline_takes_its_secrets_from_variables() {
+    let lab = lab();
+    lab.write(
+        "leak.sh",
+        r#"while (( SECONDS < ${REBOUND_SECONDS%.*} )); do
+               exec 3<> /dev/tcp/db/6379 && echo "SET k $((++n))" >&3 && read -r -t 1 <&3
+               sleep 0.5
+           done"#,
+    );
+    let offer = assert_no_leak(
+        &lab,
+        "test --version 9.1 --mode dns --failover crash --duration 5s --extra-runs 0 \
+         --max-outage 1ms --env KEY=Zq7declared \
+         -- bash leak.sh --password=Zq7option Zq7declared '${HOME} redis://app:Zq7url@db'",
+    );
+    let command = offer.lines().find(|line| line.contains("--since"));
+    let command = command.unwrap_or_else(|| panic!("{offer}"));
+
+    let words = lab.shell(&format!(
+        "KEY=k PASSWORD_1=one PASSWORD_2='t wo'; printf '<%s>' {command}"
+    ));
+    assert_in_order(
+        &words.stdout,
+        &["<--password=one><k><${HOME} redis://app:t wo@db>"],
+    );
+    assert_in_order(
+        &lab.shell(&format!("KEY=k; {command}")).stderr,
+        &["PASSWORD_1"],
+    );
 }
 
 #[test]

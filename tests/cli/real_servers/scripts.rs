@@ -164,6 +164,35 @@ fn a_pre_stop_script_delays_sigterm_until_it_exits() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
+fn no_output_shows_a_secret_of_a_start_script() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let script = format!("echo \"given $TOKEN $*\"; set --\n{FIXED_ROLES}");
+    write_case(&workspace, &script, &json!([restart("b")]));
+
+    let script = "--start-script './script.sh --password Zq7option' --env TOKEN=Zq7token";
+    for command in [
+        "replay s.json --all --logs out",
+        "run s.json --json",
+        "sweep s.json --seeds 1 --resume out/state --junit out/junit --summary out/summary",
+    ] {
+        let line = format!(
+            "mkdir -p out; \"$0\" {command} {script} --server \"$1\" 2>&1; find out -type f -exec cat {{}} +"
+        );
+        let output = std::process::Command::new("sh")
+            .args(["-c", &line])
+            .arg(crate::program::binary())
+            .arg(&server)
+            .current_dir(workspace.path())
+            .output()
+            .unwrap();
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(!text.contains("Zq7"), "{command}: {text}");
+        assert_has(&text, &["REBOUND_COMMAND_PASSWORD"]);
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
 fn a_configuration_on_the_volume_is_confined_and_receives_rewrites() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     let script = "cd /data; grep maxmemory own.conf || echo 'logfile own.log' > own.conf\n\

@@ -1,6 +1,6 @@
 //! Replaces the secrets in recorded requests, so that a saved session can be shared.
 
-use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::{Plan, sha256};
 use rebound_sim::text::{mask_secret_bytes, names_secret};
 
 use crate::resp::Arg;
@@ -8,7 +8,8 @@ use crate::resp::Arg;
 /// The passwords that clients have sent. Equal ones get the same placeholder.
 pub(super) struct SentPasswords<'a> {
     plan: &'a Plan,
-    unknown: Vec<Vec<u8>>,
+    /// The hash of each password that the scenario lacks.
+    unknown: Vec<String>,
 }
 
 impl SentPasswords<'_> {
@@ -20,30 +21,32 @@ impl SentPasswords<'_> {
     /// Returns the words of a request without secrets. A login keeps its outcome.
     pub(super) fn conceal(&mut self, words: &[Arg]) -> Vec<Arg> {
         let conceal = |(index, word): (usize, &Arg)| match password_start(words, index) {
-            Some(start) => Arg::new([&word[..start], &self.placeholder(&word[start..])].concat()),
+            Some(start) => {
+                let (sign, secret) = word.split_at(start);
+                let secret = String::from_utf8_lossy(secret);
+                let written = match sign {
+                    b"#" | b"!" => sha256(&self.placeholder(secret.into_owned())),
+                    _ => (self.plan.written_password(&secret))
+                        .unwrap_or_else(|| self.placeholder(sha256(&secret))),
+                };
+                Arg::new([sign, written.as_bytes()].concat())
+            }
             None => Arg::new(mask_secret_bytes(word)),
         };
         words.iter().enumerate().map(conceal).collect()
     }
 
-    fn placeholder(&mut self, password: &[u8]) -> Vec<u8> {
-        if let Some(written) = self
-            .plan
-            .written_password(&String::from_utf8_lossy(password))
-        {
-            return written.into_bytes();
-        }
-
-        let known = self.unknown.iter().position(|known| known == password);
+    fn placeholder(&mut self, hash: String) -> String {
+        let known = self.unknown.iter().position(|known| *known == hash);
         let index = known.unwrap_or_else(|| {
-            self.unknown.push(password.to_vec());
+            self.unknown.push(hash);
             self.unknown.len() - 1
         });
-        format!("hidden-{}", index + 1).into_bytes()
+        format!("hidden-{}", index + 1)
     }
 }
 
-/// Returns the offset of the password in the word at `index` of a request, if it has one.
+/// Returns the offset of the password or its hash in the word at `index` of a request, if it has one.
 fn password_start(words: &[Arg], index: usize) -> Option<usize> {
     let before = &words[..index];
     let follows = |keyword, distance| {
@@ -58,7 +61,9 @@ fn password_start(words: &[Arg], index: usize) -> Option<usize> {
         b"config" | b"sentinel" => {
             before.iter().any(|word| word.is_keyword("set")) && names_secret(&*before[index - 1])
         }
-        b"acl" => return matches!(words[index].first(), Some(b'>' | b'<')).then_some(1),
+        b"acl" => {
+            return matches!(words[index].first(), Some(b'>' | b'<' | b'#' | b'!')).then_some(1);
+        }
         _ => false,
     };
     is_password.then_some(0)
