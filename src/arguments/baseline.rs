@@ -55,19 +55,10 @@ impl BaselineArguments {
         self.since.last().map(PathBuf::as_path)
     }
 
-    fn files(&self) -> Result<&[PathBuf], Failure> {
-        if self.exit_zero_on_findings == Some(ExitZeroOn::Known) && self.since.is_empty() {
-            return Err(Failure::usage(
-                "--exit-zero-on-findings=known: expected --since FILE with the known findings",
-            ));
-        }
-        Ok(&self.since)
-    }
-
     /// Reads the `--since` reports of a test.
     ///
     /// # Errors
-    /// If a file is not a test of `deployment`, or `=known` is given without `--since`.
+    /// If a file is not a test of `deployment`.
     pub fn load_tests(&self, deployment: &str) -> Result<Vec<TestReport>, Failure> {
         let expected = "expected the output of `rebound test --format json`";
         let read = |path: &PathBuf| match read_input(path, expected)? {
@@ -83,14 +74,13 @@ impl BaselineArguments {
                 )))
             }
         };
-        self.files()?.iter().map(read).collect()
+        self.since.iter().map(read).collect()
     }
 
     /// Reads the `--since` reports of `drill`.
     ///
     /// # Errors
-    /// If a file is not a finished report of the deployment of `plan`, or `=known` is given without
-    /// `--since`.
+    /// If a file is not a finished report of the deployment of `plan`.
     pub fn load_drills(&self, plan: &Plan) -> Result<Vec<DrillBaseline>, Failure> {
         let expected = "expected the output of `rebound drill --format json`";
         let read = |path: &PathBuf| {
@@ -103,15 +93,15 @@ impl BaselineArguments {
                 None => Ok(baseline),
             }
         };
-        self.files()?.iter().map(read).collect()
+        self.since.iter().map(read).collect()
     }
 
     /// Reads the findings of the `--since` reports.
     ///
     /// # Errors
-    /// If a file is not a run or sweep of `scenario`, or `=known` is given without `--since`.
+    /// If a file is not a run or sweep of `scenario`.
     pub fn load(&self, scenario: &str) -> Result<Vec<FindingsOfReport>, Failure> {
-        let earlier = self.files()?.iter().map(|path| read_findings(path));
+        let earlier = self.since.iter().map(|path| read_findings(path));
         let earlier = earlier.collect::<Result<Vec<_>, Failure>>()?;
         check_scenario(&earlier, scenario)?;
         Ok(earlier)

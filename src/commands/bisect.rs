@@ -239,6 +239,9 @@ fn version_rows(report: &BisectReport) -> String {
             "Another form has the same cause, with another owner, harm or order of redirects.";
         text += &wrap(meaning, "  ");
     }
+    if report.seeds > 1 {
+        text += "  Counts of clients, commands and redirects are totals over the seeds.\n";
+    }
     text
 }
 

@@ -33,7 +33,6 @@ fn a_sweep_reports_new_findings_and_can_fail_on_those_alone() {
         let own = ["sweep", SLOW, "--seeds", "random:2", "--version", version];
         lab.run(&[&own[..], &["--no-advice"], more].concat())
     };
-    let known = "--exit-zero-on-findings=known";
     for (version, since, code, course) in [
         ("8.0.0-rc1", &["two"][..], 1, "new"),
         ("8.0.0-rc1", &["one", "two"], 1, "regressed"),
@@ -48,7 +47,6 @@ fn a_sweep_reports_new_findings_and_can_fail_on_those_alone() {
     }
     assert_eq!(sweep("8.0.0-rc1", &["--exit-zero-on-findings"]).code, 0);
     for (more, part) in [
-        (&[known][..], "expected --since FILE"),
         (&["--since", SLOW], "is not a report"),
         (&["--since", "nowhere"], "cannot read nowhere"),
     ] {
@@ -60,6 +58,23 @@ fn a_sweep_reports_new_findings_and_can_fail_on_those_alone() {
     let part = "cannot compare the findings of scenario \"canary\" with an earlier report of \
                 \"handover-slow\"";
     assert!(ended.stderr.contains(part), "{}", ended.stderr);
+}
+
+#[test]
+fn a_finding_that_the_baseline_may_have_missed_by_chance_is_a_doubt() {
+    let lab = Lab::empty();
+    let sweep = |options: &str| {
+        lab.shell(&format!(
+            "rebound sweep clean-failover --version 8.0.0-rc1 --no-advice {options}"
+        ))
+    };
+    // Of these seeds, only 25 bounces.
+    assert_eq!(sweep("--seeds 20..25 --json --out last.json").code, 0);
+
+    let rare = sweep("--seeds 21..26 --since last.json");
+    assert_eq!(rare.code, 3, "{}", rare.stdout);
+    assert!(rare.stdout.contains("33%"), "{}", rare.stdout);
+    assert_eq!(sweep("--seeds 25..26 --since last.json").code, 1);
 }
 
 #[test]

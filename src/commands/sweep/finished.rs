@@ -243,18 +243,22 @@ impl<'a> FinishedSweep<'a> {
         let report = self.report;
         let mut objections = Vec::new();
 
-        let is_new = |check: &str| {
-            let mut own = self
-                .followed
-                .iter()
-                .filter(|it| it.same.check.name() == check);
-            own.any(|it| it.course < Ongoing && self.counts(check, Some(&it.same.cause)))
-        };
         for check in report.findings.keys() {
             if is_inconclusive(check) {
                 objections.push(Objection::Doubt);
             } else if self.counts(check, None) {
-                objections.push(Objection::of_failure(!is_new(check)));
+                objections.push(Objection::KnownFailure);
+            }
+        }
+
+        for finding in &self.followed {
+            let check = finding.same.check.name();
+            let counts = !is_inconclusive(check) && self.counts(check, Some(&finding.same.cause));
+            if finding.course < Ongoing && counts {
+                objections.push(match finding.missed_by_chance() {
+                    Some(_) => Objection::Doubt,
+                    None => Objection::NewFailure,
+                });
             }
         }
 

@@ -1,7 +1,7 @@
 //! The status of findings relative to earlier reports (`--since`), as text.
 
 use itertools::Itertools;
-use rebound_batch::baseline::FindingWithStatus;
+use rebound_batch::baseline::{FindingBaselineStatus, FindingWithStatus};
 use rebound_batch::row_changes::FailureChange;
 use rebound_sim::scenario::escape;
 use rebound_trial::growth::{HarmChangeStatus, RowHarmChange};
@@ -18,13 +18,16 @@ pub fn frequency(finding: &FindingWithStatus) -> String {
         return format!("{share}, up from {before}, first seed {}", seen.seed);
     }
 
-    match finding.missed_by_chance() {
-        None => format!("{share}, first seed {}", seen.seed),
-        Some(missed) if missed < 1.0 => format!("was in {share}"),
-        Some(missed) => {
-            format!("was in {share}, and would be missed by chance {missed:.0}% of the time")
-        }
+    let mut text = if finding.course == FindingBaselineStatus::Resolved {
+        format!("was in {share}")
+    } else {
+        format!("{share}, first seed {}", seen.seed)
+    };
+    if let Some(missed) = finding.missed_by_chance() {
+        let percent = 100.0 * missed;
+        text += &format!(", and would be missed by chance {percent:.0}% of the time");
     }
+    text
 }
 
 /// Returns a finding and its frequency on one line.
@@ -93,11 +96,4 @@ pub fn describe_status(row: &str, status: HarmChangeStatus, grown: u64, seeds: u
         }
         HarmChangeStatus::Improved => format!("{row} has less of one harm."),
     }
-}
-
-/// Offers the commands that `record` a baseline and `compare` with it.
-pub fn offer(record: &str, compare: &str) -> String {
-    let advice = "If you cannot remove the remaining failures, record a baseline. In CI, the second \
-                  command then fails only if they grow or others appear:";
-    format!("{}  {record}\n  {compare}\n", wrap(advice, ""))
 }

@@ -54,16 +54,19 @@ pub struct FindingFrequency {
 }
 
 impl FindingFrequency {
+    fn share(&self) -> SeedShare {
+        SeedShare {
+            count: self.runs,
+            of: self.of,
+        }
+    }
+
     /// Returns whether it is clearly above an `earlier` one. Both reports have `findings` to search.
     fn exceeds(&self, earlier: &FindingFrequency, findings: usize) -> bool {
-        let share = |frequency: &FindingFrequency| SeedShare {
-            count: frequency.runs,
-            of: frequency.of,
-        };
         // With millions of seeds, even a trifling rise is no chance.
         let expected = earlier.runs.saturating_mul(self.of) / earlier.of.max(1);
         Margin::TOTAL_OF_SEEDS.is_worse(self.runs, expected)
-            && share(self).exceeds(share(earlier), findings)
+            && self.share().exceeds(earlier.share(), findings)
     }
 }
 
@@ -352,17 +355,15 @@ pub struct FindingWithStatus {
     pub seen: FindingFrequency,
     /// The frequency in the previous report, if the finding has become clearly more frequent.
     pub grown_from: Option<FindingFrequency>,
-    /// The number of runs in the current report.
-    pub runs_now: u64,
+    /// The number of runs in the current or previous report, if that one lacks the finding.
+    runs_without: Option<u64>,
 }
 
 impl FindingWithStatus {
-    /// Returns the probability, in percent, that the current runs missed a resolved finding
-    /// although its rate is unchanged. Returns `None` for any other status.
+    /// Returns the probability that the report without the finding has missed it although its rate
+    /// is unchanged, unless that is too unlikely.
     pub fn missed_by_chance(&self) -> Option<f64> {
-        let share = self.seen.runs as f64 / self.seen.of.max(1) as f64;
-        let missed = (1.0 - share).powf(self.runs_now as f64);
-        (self.course == FindingBaselineStatus::Resolved).then_some(100.0 * missed)
+        self.seen.share().chance_of_miss(self.runs_without?)
     }
 }
 
@@ -385,6 +386,7 @@ pub fn check_scenario(reports: &[FindingsOfReport], scenario: &str) -> Result<()
 /// Classifies the findings of `now` against the `earlier` reports, which are ordered oldest first.
 pub fn follow(earlier: &[FindingsOfReport], now: &FindingsOfReport) -> Vec<FindingWithStatus> {
     let last = earlier.last();
+    let last_runs = last.map(|last| last.runs);
     let is_known = |one: &FindingsOfReport, same: &FindingIdentity| {
         one.has_finding(same, now) && one.new_owner(same, now).is_none()
     };
@@ -395,7 +397,11 @@ pub fn follow(earlier: &[FindingsOfReport], now: &FindingsOfReport) -> Vec<Findi
         same: same.signature.clone(),
         seen: seen.clone(),
         grown_from: None,
-        runs_now: now.runs,
+        runs_without: match course {
+            FindingBaselineStatus::Ongoing => None,
+            FindingBaselineStatus::Resolved => Some(now.runs),
+            FindingBaselineStatus::New | FindingBaselineStatus::Regressed => last_runs,
+        },
     };
     let present = now.findings.iter().map(|found| {
         let course = match (was_last(found.0), was_ever(found.0)) {
@@ -502,9 +508,9 @@ mod tests {
             ("resolved", "c"),
         ];
         assert_eq!(courses, expected);
-        assert_eq!(tracked[0].missed_by_chance(), None);
+        assert_eq!(tracked[2].missed_by_chance(), None);
         // 100 runs miss a finding with a rate of 1% with probability 0.99^100.
         let missed = tracked[3].missed_by_chance().expect("it is resolved");
-        assert!((36.0..37.0).contains(&missed), "{missed}");
+        assert!((0.36..0.37).contains(&missed), "{missed}");
     }
 }

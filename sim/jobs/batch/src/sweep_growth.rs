@@ -91,10 +91,14 @@ fn weigh(change: HarmChange, earlier: &FindingsOfReport, runs: &[HarmFigures]) -
         count: moves.new,
         of: seeds,
     };
-    let stored = SeedShare {
-        count: 0,
-        of: earlier.runs_behind(change.harm),
+    // A count is a mean, which leaves room for some stored runs to have had the new figure.
+    let of = earlier.runs_behind(change.harm);
+    let count = if change.harm == Harm::LongOutage {
+        0
+    } else {
+        of.saturating_mul(change.before) / change.after.max(1)
     };
+    let stored = SeedShare { count, of };
 
     let status = if moves.is_rise() && grown.exceeds(stored, 1) {
         HarmChangeStatus::Regressed

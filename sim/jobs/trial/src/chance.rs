@@ -96,6 +96,14 @@ impl SeedShare {
         is_larger && rules_out_chance(2.0 * self.upper_tail(other), tries)
     }
 
+    /// Returns the probability that so many other `seeds` all lack the property, unless it is small
+    /// enough to rule out chance.
+    pub fn chance_of_miss(self, seeds: u64) -> Option<f64> {
+        let share = self.count as f64 / self.of.max(1) as f64;
+        let missed = (1.0 - share).powf(seeds as f64);
+        (!rules_out_chance(missed, 1)).then_some(missed)
+    }
+
     /// Returns the probability that this sample gets so many of the seeds with the property, or more.
     fn upper_tail(self, other: SeedShare) -> f64 {
         let or_more = 1.0 + self.weight_of_larger_counts(other);
