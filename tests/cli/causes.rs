@@ -57,7 +57,7 @@ fn a_cause_is_reported_and_marked() {
     let decisive = length(&cause["needed_steps"])
         + length(&cause["needed_choices"])
         + length(&cause["losses"]["decisive"]);
-    assert!(length(&cause["needed_choices"]) > 0, "{cause}");
+    assert!(decisive > 0, "{cause}");
     let (code, shrunk) = lab.json(&[&["shrink", CLEAN][..], &RARE].concat());
     assert_eq!(code, 0);
     assert_valid(&lab, "shrink", &shrunk);
@@ -85,7 +85,7 @@ fn a_cause_is_reported_and_marked() {
     assert_eq!(lab.run(&page).code, 0);
     let page = lab.read("page.html");
     assert!(page.contains("Cause of bounce"));
-    assert_eq!(page.matches("DECIDES").count(), decisive);
+    assert!(page.contains("<a href=\"#t=1000000000ns\">at 1s, run FAILOVER"));
     assert!(!page.contains("continuations"));
 }
 

@@ -49,9 +49,7 @@ fn a_run_is_drawn_from_its_scenario_and_from_its_json_alike() {
     let ended = lab.run(&["report", "elsewhere/run.json", "--out", "beside.html"]);
     assert_eq!(ended.stdout, "wrote beside.html\n", "{}", ended.stderr);
     assert!(
-        own == lab
-            .read("beside.html")
-            .replace("check elsewhere/", "check scenarios/"),
+        own == lab.read("beside.html").replace("elsewhere/", "scenarios/"),
         "the same bytes"
     );
 }

@@ -39,7 +39,7 @@ GENERATED = re.compile(r"(?<=<!-- generated: comparison -->\n).*?(?=<!-- end -->
 LOST_REPLIES = ("lost-reply", "closed-connection")
 # The presets that are not named after the scorecard's entry and mode.
 OTHER_NAMES = {"valkey-glide-cluster": "glide-cluster"}
-# The one case in which a plain name recovers although its library is stuck. Its cause is unknown.
+# The one case in which a plain name recovers although its library is stuck. The page explains it.
 KNOWN_FALSE_RECOVERY = ("redisson-cluster", "client-partition")
 # The endings of the presets that have other settings than their library's defaults.
 WITH_OPTIONS = ("-recipe", "-redirect")
