@@ -12,7 +12,7 @@ use super::overrides::check_modelled;
 use super::{OverrideArguments, session, stdin};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
-use crate::output::{print_failure, print_warning};
+use crate::output::print_failure;
 use crate::writer::recognise;
 
 /// The directory that is searched first for a scenario given by its bare name.
@@ -57,28 +57,32 @@ pub fn report_all(messages: impl Iterator<Item = String>) -> Failure {
 /// # Errors
 /// A message that names the step.
 pub fn check_runnable(plan: &Plan, version: &'static Behaviour) -> Result<(), Failure> {
-    let Some(binaries) = version.binaries() else {
+    if version.binaries().is_none() {
         return check_model_can_run(plan, version, None);
-    };
+    }
+    check_has_no_rule(plan)?;
     if plan.name == NO_SCENARIO {
         return Err(Failure::usage(
             "--server needs a scenario: name one, or let the program start its own servers",
         ));
     }
 
-    // Several builds for all nodes are of use only to a scenario that changes versions.
-    let builds = binaries.builds();
-    let default_builds = builds.iter().filter(|build| build.node.is_none()).count();
-    match (default_builds, plan.changes_versions()) {
-        (2.., false) => return Err(Failure::usage(super::servers::SEVERAL_SERVERS)),
-        (1, true) => print_warning(&format!(
-            "{} restarts with another version, but each process keeps its binary; \
-             give --server once for each version",
-            plan.name
-        )),
-        _ => {}
+    if version.shared_builds() > 1 && !plan.changes_versions() {
+        return Err(Failure::usage(super::servers::SEVERAL_SERVERS));
     }
     Ok(())
+}
+
+/// Refuses a stated rule, for a scenario that is to run on real servers.
+pub fn check_has_no_rule(plan: &Plan) -> Result<(), Failure> {
+    if plan.stated_rule().is_none() {
+        return Ok(());
+    }
+    Err(Failure::usage(format!(
+        "{} states a rule, which is a proposal that no real server has: run it on the model, or add \
+         --set rule=none",
+        plan.path
+    )))
 }
 
 /// Checks that the model has all that `plan` and its overrides need. A refusal advises `--server`,

@@ -144,6 +144,7 @@ impl VirtualTimeServerBinaries {
     ) -> Vec<LiveUnsupportedFeature> {
         let others = assignment.overrides.iter().map(|(_, server)| *server);
         let running: Vec<usize> = [assignment.default].into_iter().chain(others).collect();
+        let has_one_binary = running.iter().all(|server| *server == assignment.default);
 
         let mut left_out = Vec::new();
         for (index, step) in plan.timeline.iter_mut().enumerate() {
@@ -153,21 +154,22 @@ impl VirtualTimeServerBinaries {
             let Some(version) = &changes.version else {
                 continue;
             };
-            if let Some(server) = self.find_version(version.version, running.iter().copied()) {
-                assignment.restarts.insert(server);
-            } else {
+            let Some(server) = self.find_version(version.version, running.iter().copied()) else {
                 left_out.push(LiveUnsupportedFeature {
                     place: format!("timeline[{index}].do.restart.version"),
                     why: format!("no server in this comparison has version {}", version.name),
                 });
                 changes.version = None;
+                continue;
+            };
+            if has_one_binary {
+                changes.version = None;
+            } else {
+                assignment.restarts.insert(server);
             }
         }
 
-        if running.iter().all(|server| *server == assignment.default) {
-            // No restart changes the binary, so the servers need no other probe.
-            assignment.restarts.clear();
-        } else if !assignment.restarts.is_empty() {
+        if !assignment.restarts.is_empty() {
             assignment.pin_default(plan);
         }
         left_out

@@ -108,6 +108,20 @@ fn an_upgrade_without_its_binary_is_left_out_on_both_sides() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
+fn an_upgrade_on_one_binary_is_not_judged() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let run = workspace.json("run rolling-upgrade", &server);
+    assert_eq!(run["verdict"], "inconclusive", "{run:#}");
+    assert_eq!(run["findings"][0]["cause"], "same-binary");
+
+    let checked = workspace.run("check rolling-upgrade --seeds-per-scenario 1", &server);
+    let text = String::from_utf8_lossy(&checked.stdout);
+    assert!(text.contains("not judged"), "{checked:?}");
+    assert_ne!(checked.status.code(), Some(1), "{checked:?}");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
 fn a_restart_changes_to_the_binary_of_another_node() {
     // After the restart, `b` cannot load the snapshots of `a`.
     let scenario = json!({

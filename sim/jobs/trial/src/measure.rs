@@ -88,15 +88,6 @@ pub(crate) fn spans(outage: &ExplainedOutage, end: Time) -> bool {
 }
 
 impl Trial {
-    /// Returns whether it restarts a real server with a version for which it has no binary.
-    pub fn lacks_binary(&self) -> bool {
-        self.plan.changes_versions()
-            && self
-                .version
-                .binaries()
-                .is_some_and(|binaries| binaries.builds().len() < 2)
-    }
-
     /// Returns the reason why no run of it could be judged, with the remedy.
     pub fn obstacle(&self) -> Option<String> {
         if let Some(problems) = self.plan.describe_known_problems() {
@@ -113,7 +104,7 @@ impl Trial {
         {
             return Some(format!("It needs --server, because {why}."));
         }
-        if self.lacks_binary() {
+        if self.plan.lacks_binary(self.version) {
             return Some("It needs --server once for each version.".to_owned());
         }
         None

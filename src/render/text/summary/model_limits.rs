@@ -84,13 +84,6 @@ const LIMITS: &[ModelLimit] = &[
         |plan| plan.dns.is_configured,
     ),
     (
-        "it lacks the crash of CLUSTER SETSLOT in a transaction",
-        |plan| {
-            runs_command(plan, CommandKind::ClusterSetSlot)
-                && runs_command(plan, CommandKind::Multi)
-        },
-    ),
-    (
         "it lacks the known crashes of atomic slot migrations",
         |plan| runs_command(plan, CommandKind::ClusterMigrateSlots) && changes_primary(plan),
     ),

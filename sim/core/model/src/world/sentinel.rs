@@ -68,9 +68,9 @@ impl ModelledSentinel {
     }
 
     /// Applies the Sentinel rule of the run's behaviour. A remedy applies to every release. Without
-    /// one, a release that the scenario names takes precedence.
-    pub(super) fn apply_version(&mut self, version: &Behaviour, names_release: bool) {
-        if !names_release || version.remedies.has(Remedy::ExpireDownReports) {
+    /// one, a release that the scenario names, or that its oldest node implies, takes precedence.
+    pub(super) fn apply_version(&mut self, version: &Behaviour, has_own_release: bool) {
+        if !has_own_release || version.remedies.has(Remedy::ExpireDownReports) {
             self.sentinel
                 .set_keeps_stale_down_reports(version.stale_down_reports);
         }

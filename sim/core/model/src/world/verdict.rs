@@ -11,7 +11,7 @@ use rebound_scenario::results::{
 };
 use rebound_scenario::scenario::external_clients::RecordedClients;
 use rebound_scenario::scenario::{Plan, replay_command};
-use rebound_server::valkey::Behaviour;
+use rebound_server::valkey::{Behaviour, HandOverRule};
 
 use super::recorder::TraceRecorder;
 use super::unused_slots;
@@ -84,6 +84,10 @@ impl TraceRecorder {
             self.report_doubt(Cause::Untouched, why);
         } else if let Some(why) = plan.describe_missing_defect(version) {
             self.report_doubt(Cause::MissingDefect, why);
+        } else if plan.lacks_binary(version) {
+            let why = "No upgrade was tested, because each process kept its binary. Give --server \
+                       once for each version.";
+            self.report_doubt(Cause::SameBinary, why.to_owned());
         }
     }
 
@@ -101,6 +105,11 @@ impl TraceRecorder {
                 "{setting}, which the model does not simulate. Run the scenario with --server PATH."
             );
             self.checks.replace_findings(Cause::UnsimulatedSetting, why);
+        } else if visit.is_some() && plan.stated_rule().is_some_and(HandOverRule::forwards) {
+            let why = "The stated rule forwards commands, which the model does not simulate for \
+                       real clients. Use a modelled library.";
+            self.checks
+                .replace_findings(Cause::UnsimulatedSetting, why.to_owned());
         } else if let Some(commands) = visit.and_then(RecordedClients::unmodelled_commands) {
             let why = format!(
                 "The clients sent {commands}, which the model does not simulate. Run the scenario \
@@ -231,6 +240,7 @@ impl TraceRecorder {
             scenario_hash: format!("{:032x}", plan.hash),
             version: version.name.to_owned(),
             not_compared: plan.not_compared(version),
+            stated_rule: plan.stated_rule().map(ToString::to_string),
             real_servers,
             model: MODEL.to_owned(),
             seed: seed.to_string(),
@@ -252,6 +262,7 @@ impl TraceRecorder {
             },
             hops: self.counters.hops.clone(),
             bounces: self.checks.bounces(),
+            hand_overs: self.hand_overs.counts(),
             errors: ClientGroupTally::errors_of(groups),
             groups: groups.iter().map(ClientGroupTally::report).collect(),
             resyncs: resyncs_by_name(plan, version, &self.counters.resyncs),

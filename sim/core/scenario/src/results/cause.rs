@@ -339,6 +339,8 @@ pub enum Cause {
     /// The run does not show why a command was redirected again.
     #[strum(serialize = "unknown")]
     UnknownRedirects,
+    /// Nodes forwarded the command under a stated rule.
+    Forwarded,
     /// A Sentinel names a node that is a replica or is down.
     NotAPrimary,
     /// The Sentinels name different primaries.
@@ -369,8 +371,10 @@ pub enum Cause {
     WrongKeyCount,
     /// A client went unserved for too long.
     Unserved,
-    /// The scenario expects findings of real servers that the model of their version lacks.
+    /// Real servers have a defect in this scenario that the model of their version lacks.
     MissingDefect,
+    /// A restart names a version, but the real servers have only one binary.
+    SameBinary,
 }
 
 impl From<StallReason> for Cause {
@@ -430,6 +434,7 @@ impl Cause {
             | Cause::LateNews
             | Cause::DeadTarget
             | Cause::UnknownRedirects
+            | Cause::Forwarded
             | Cause::SlotMoved => CheckId::Bounce,
             Cause::TwoHistories
             | Cause::Promotion
@@ -467,6 +472,7 @@ impl Cause {
             Cause::NoCommands
             | Cause::Untouched
             | Cause::MissingDefect
+            | Cause::SameBinary
             | Cause::UnknownInput
             | Cause::IdenticalRequests => CheckId::NotJudged,
             Cause::Error(_) => CheckId::ErrorSurfaced,

@@ -112,6 +112,11 @@ impl Plan {
             .any(|(_, changes)| changes.version.is_some())
     }
 
+    /// Returns `true` if a restart names a version, but real servers have only one binary to run.
+    pub fn lacks_binary(&self, version: &Behaviour) -> bool {
+        self.changes_versions() && version.shared_builds() == 1
+    }
+
     /// Returns `true` if a restart names an address.
     pub fn changes_addresses(&self) -> bool {
         self.restart_changes()

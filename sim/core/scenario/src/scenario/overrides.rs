@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use rebound_stored::migrations::scenario::current_name;
 use schemars::JsonSchema;
@@ -65,6 +66,8 @@ enum OverrideField {
     Config(String),
     /// The servers' version.
     Version,
+    /// The stated rule for the hand-over.
+    Rule,
     /// A field of `sentinel`, or its name in sentinel.conf.
     Sentinel(String),
     /// A path in a client group.
@@ -269,6 +272,9 @@ impl ScenarioOverride {
         if key == HeldRequest::KEY {
             return OverrideField::HeldRequest;
         }
+        if key == "rule" {
+            return OverrideField::Rule;
+        }
         if self.targets_sentinels() {
             return sentinel_field(key).unwrap_or(OverrideField::RealServer);
         }
@@ -318,7 +324,7 @@ impl ScenarioOverride {
         ];
         let mut known: Vec<&str> = known.iter().flatten().map(String::as_str).collect();
         known.extend(SENTINEL_SETTINGS.map(|(name, ..)| name));
-        known.extend(["version", "library", "slow-machine", Removal::KEY]);
+        known.extend(["version", "rule", "library", "slow-machine", Removal::KEY]);
         known.push(HeldRequest::KEY);
 
         let near = nearest(&self.key, &known);
@@ -369,8 +375,14 @@ impl ScenarioOverride {
                 let path = ["checks", "stale-read", "enabled"];
                 set(document, &path, self.switch()?.into());
             }
-            OverrideField::Without | OverrideField::HeldRequest if self.target.is_some() => {
+            OverrideField::Without | OverrideField::HeldRequest | OverrideField::Rule
+                if self.target.is_some() =>
+            {
                 return Err("this applies to the whole run: expected it without a name".to_owned());
+            }
+            OverrideField::Rule => {
+                remove(document, &["live"]);
+                set(document, &["rule"], value);
             }
             OverrideField::Defaults => {
                 *document = state_former(document).map_err(|error| error.message)?;
@@ -653,6 +665,9 @@ impl Plan {
             validate(&document, &self.path, hash).map_err(|error| fail(overrides, error))?;
         plan.overrides = [&self.overrides, overrides].concat();
         plan.client_secret.clone_from(&self.client_secret);
+        // `stale-read=yes` repeats a run of `compare`, so it does not count as the scenario's choice.
+        Arc::make_mut(&mut plan.document).checks.stale_read.enabled &=
+            self.document.checks.stale_read.enabled;
         plan.with_programs_of(self)
     }
 

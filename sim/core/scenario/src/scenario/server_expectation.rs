@@ -1,6 +1,6 @@
 //! Expectations that apply to certain releases of real servers instead of the model.
 
-use rebound_server::valkey::{Behaviour, ServerBuild};
+use rebound_server::valkey::{Behaviour, CommandKind, ServerBuild};
 
 use super::{ExpectedVerdict, Plan};
 
@@ -26,8 +26,8 @@ impl ServerExpectation {
 }
 
 impl Plan {
-    /// Explains why a run of the model without a finding proves nothing, if the scenario expects
-    /// findings of the real servers that `version` stands for.
+    /// Explains why a run of the model without a finding proves nothing, if the real servers that
+    /// `version` stands for are known to have one.
     pub fn describe_missing_defect(&self, version: &Behaviour) -> Option<String> {
         let model_has_defect = self.expect.iter().any(|entry| {
             entry.verdict != ExpectedVerdict::Clean && entry.versions.contains(&version)
@@ -37,15 +37,35 @@ impl Plan {
         }
 
         let name = version.base.name();
-        let entry = self.real.expectations.iter().find(|entry| {
+        let expected = self.real.expectations.iter().find(|entry| {
             self.expect[entry.index].verdict == ExpectedVerdict::Flagged
                 && entry.releases.iter().any(|range| range.overlaps(name))
-        })?;
+        });
+        let reason = match expected {
+            Some(entry) => &entry.reason,
+            None if self.crashes_by_setslot(name) => {
+                "They crash on CLUSTER SETSLOT in a transaction."
+            }
+            None => return None,
+        };
         Some(format!(
-            "The model of {name} lacks the defect that this scenario shows on real servers. {} Run \
-             the scenario with --server PATH.",
-            entry.reason
+            "The model of {name} lacks the defect that this scenario shows on real servers. {reason} \
+             Run the scenario with --server PATH."
         ))
+    }
+
+    /// Returns whether a step has `CLUSTER SETSLOT` in a transaction, under a version that then fails
+    /// an assertion (`execCommand`, 9.1.2, multi.c).
+    fn crashes_by_setslot(&self, version: &str) -> bool {
+        let affected = ReleaseRange::parse("valkey-8.0 to 9.1.2");
+        affected.is_some_and(|releases| releases.overlaps(version))
+            && self.actions().any(|action| {
+                let kinds = action.commands().iter().map(|command| command.kind());
+                kinds
+                    .skip_while(|kind| *kind != CommandKind::Multi)
+                    .take_while(|kind| *kind != CommandKind::Exec)
+                    .any(|kind| kind == CommandKind::ClusterSetSlot)
+            })
     }
 }
 

@@ -32,6 +32,8 @@ pub(crate) struct ExpectationTally<'a> {
     first_inconclusive: Option<u64>,
     /// The first step that made a run inconclusive.
     failed_step: Option<String>,
+    /// True if the runs had one binary for all the versions of the scenario.
+    lacks_upgrade: bool,
 }
 
 impl<'a> ExpectationTally<'a> {
@@ -52,6 +54,7 @@ impl<'a> ExpectationTally<'a> {
             first_unflagged: None,
             first_inconclusive: None,
             failed_step: None,
+            lacks_upgrade: false,
         }
     }
 
@@ -68,7 +71,11 @@ impl<'a> ExpectationTally<'a> {
             self.first_unflagged.get_or_insert(seed);
         }
         // An expectation for the model describes the model, whatever defects real servers have.
-        if run.verdict == Verdict::Inconclusive && run.count_findings(Cause::MissingDefect) == 0 {
+        if run.count_findings(Cause::SameBinary) > 0 {
+            self.lacks_upgrade = true;
+        } else if run.verdict == Verdict::Inconclusive
+            && run.count_findings(Cause::MissingDefect) == 0
+        {
             self.inconclusive += 1;
             self.first_inconclusive.get_or_insert(seed);
             if let Some(step) = run.steps.iter().find(|step| step.failed()) {
@@ -128,7 +135,7 @@ impl<'a> ExpectationTally<'a> {
         };
         if is_refuted || !self.problems.is_empty() {
             CheckOutcome::Failed
-        } else if is_open || !self.has_expected_chain_length() {
+        } else if is_open || self.lacks_upgrade || !self.has_expected_chain_length() {
             CheckOutcome::NotJudged
         } else {
             CheckOutcome::Passed
@@ -279,6 +286,8 @@ mod tests {
             calls: None,
             lost_messages: Vec::new(),
             bounced_clients: None,
+            stated_rule: None,
+            hand_overs: None,
             harm: None,
         }
     }

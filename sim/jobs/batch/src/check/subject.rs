@@ -84,13 +84,7 @@ impl CheckSubject {
             return Some("the model cannot run the scenario; pass --server PATH".to_owned());
         }
 
-        let builds = self
-            .servers
-            .and_then(Behaviour::binaries)
-            .into_iter()
-            .flat_map(|binaries| binaries.builds());
-        // Several builds that are not tied to a node are the versions of an upgrade.
-        if builds.filter(|build| build.node.is_none()).count() > 1 && !plan.changes_versions() {
+        if self.servers.map_or(0, Behaviour::shared_builds) > 1 && !plan.changes_versions() {
             return Some("the scenario has one version; pass --server PATH once".to_owned());
         }
 

@@ -196,6 +196,13 @@ impl Behaviour {
         entry.map(|(_, binaries)| *binaries)
     }
 
+    /// Returns the number of binaries that are not tied to a node. Several are the versions of an
+    /// upgrade.
+    pub fn shared_builds(&self) -> usize {
+        let builds = self.binaries().into_iter().flat_map(|all| all.builds());
+        builds.filter(|build| build.node.is_none()).count()
+    }
+
     /// Returns the name under which a scenario file can refer to this version. A scenario never
     /// names a program, so for real servers this is the nearest modelled version.
     pub fn name_in_scenarios(&self) -> &'static str {
