@@ -110,7 +110,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             next: next_command(&case, report, &replay),
             keep: command_line::to_keep(&case, report),
             hazard,
-            chart: chart.map_or(String::new(), |chart| chart::rows(&chart, MAX_CHART_NODES)),
+            chart: chart.as_ref(),
             warnings: &warnings::of_run(&case, requested, report),
             first_warning: model_limits::warning(&case.plan, &[case.version]),
             brief_warning: model_limits::brief_warning(&case.plan),
@@ -237,8 +237,8 @@ pub struct RunOutputExtras<'a> {
     pub keep: Option<String>,
     /// The title of the known hazard that the run looks like.
     pub hazard: Option<&'static str>,
-    /// The rows of the chart, with which the table begins.
-    pub chart: String,
+    /// The chart with which the table begins.
+    pub chart: Option<&'a RunChart>,
     /// Text that follows the figures.
     pub more: &'a str,
     pub warnings: &'a [String],
@@ -438,7 +438,13 @@ fn add_table(
     context: &RunOutputExtras<'_>,
 ) {
     layout.required("\n");
-    layout.optional(PartRank::Chart, &context.chart);
+    if let Some(chart) = context.chart {
+        let rows = |has_series| chart::rows(chart, MAX_CHART_NODES, has_series);
+        layout.first_fitting(
+            PartRank::Chart,
+            vec![rows(true), rows(false), String::new()],
+        );
+    }
     let figures = RunOrSweepMetrics::of_run(report).explained(&context.explanation);
     layout.optional(PartRank::Figures, figure_rows(out.verbose(), &figures));
     layout.required(unvalidated_row(report.not_compared.as_deref()));
@@ -518,6 +524,7 @@ fn render_findings(causes: &RunCauses<'_>) -> String {
         let printed = group.findings.len().min(PRINTED_PER_CAUSE);
         for finding in &group.worst_first()[..printed] {
             text.push_str(&causes.with_background(finding));
+            text.push_str(&causes.exchange(finding));
             text.push_str(&chain(causes.out, &finding.chain));
         }
         let Some(count) = group.count else {

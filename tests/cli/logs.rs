@@ -56,6 +56,11 @@ fn a_log_leads_to_the_entries_of_its_messages() {
             ABORTED_PROMOTION_LOG,
             &["a-promotion-is-aborted", "the-next-failover-is-delayed"],
         ),
+        (
+            "closed.log",
+            "The client is closed\nAttributeError: 'ConnectionError' object has no attribute 'host'\n",
+            &["every-call-fails-inside-the-library"],
+        ),
         ("server.log.1", SERVER_LOG, &["unable-to-fail-over"]),
         ("web.log", JSON_LOG, &["connection-closed-or-refused"]),
         (

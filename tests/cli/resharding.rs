@@ -1,6 +1,6 @@
 //! The `reshard` step and slot migrations by hand, on the model.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::program::Lab;
 
@@ -340,7 +340,7 @@ timeline:
   - {at: 2s, do: {crash: {node: shard-1-0, restart_after: 500ms}}}
 "#,
     ));
-    assert_has(&text, &["(ASK). The target `shard-1-0` was down."]);
+    assert_has(&text, &["(ASK).", "dials shard-1-0: refused"]);
 }
 
 #[test]
@@ -373,4 +373,24 @@ fn drill_points_to_test_for_a_migration() {
         &["drill", "--mode", "cluster", "--drill", "scale-out"],
     );
     assert_has(&text, &["rebound test --failover scale-out"]);
+}
+
+#[test]
+fn a_step_that_waits_for_a_resharding_is_described_as_such() {
+    let lab = Lab::empty();
+    let scenario = json!({
+        "name": "s",
+        "cluster": {"shards": 3, "replicas": 0},
+        "clients": [{"name": "app", "library": "valkey-go-cluster", "workload": {"think": "100ms"}}],
+        "timeline": [
+            {"at": "1s", "do": {"reshard": {"from": "shard-0-0", "to": "shard-1-0", "slots": ["0-3"]}}},
+            {"then": true, "wait_for": {"is": "accepted"}, "do": {"crash": {"node": "shard-1-0"}}},
+        ],
+    });
+    lab.write("s.json", &scenario.to_string());
+
+    let answer = lab
+        .shell("rebound cause s.json --jobs 1 --format json")
+        .stdout;
+    assert!(answer.contains("once the resharding has ended"), "{answer}");
 }

@@ -9,6 +9,7 @@ use std::iter::Peekable;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{ArgGroup, Args};
+use rebound_batch::explain::exchange_of;
 use rebound_batch::program_test::judge_saved_run;
 use rebound_batch::verify::RunSpec;
 
@@ -73,6 +74,14 @@ pub struct Arguments {
     /// Draw with ASCII only
     #[arg(long, requires = "diagram")]
     ascii: bool,
+}
+
+impl Arguments {
+    /// Returns whether no option selects among the events.
+    fn tells_whole_story(&self) -> bool {
+        let has_filter = !self.client.is_empty() || !self.node.is_empty() || !self.kind.is_empty();
+        !has_filter && !self.all && self.limit.is_none()
+    }
 }
 
 /// Returns a parser for the values of `--kind`, with the help for each.
@@ -213,7 +222,7 @@ fn print_chart(case: &RunSpec, out: &mut Output) -> Result<Exit, Failure> {
     let drawn = if out.format() == OutputFormat::Svg {
         html::chart::run_image(&chart, &title)
     } else {
-        format!("{title}\n{}", text::chart::rows(&chart, usize::MAX))
+        format!("{title}\n{}", text::chart::rows(&chart, usize::MAX, true))
     };
     out.text(&drawn)?;
     Ok(Exit::of_run(&report))
@@ -295,7 +304,18 @@ fn print_story(
     verify(&report)?;
 
     if !out.json_wanted() && !out.quiet() {
-        let mut text = render_footer(out, &report, printed, omitted);
+        let mut text = String::new();
+        if arguments.tells_whole_story()
+            && let Some(finding) = rebound_view::main_finding(&report)
+            && let Some(exchange) = exchange_of(case, finding)?
+        {
+            let check = finding.check.name();
+            text = format!(
+                "\nThe traffic behind {check}:\n{}",
+                text::exchange::indented(&exchange)
+            );
+        }
+        text += &render_footer(out, &report, printed, omitted);
         if let Some(others) = summarized {
             text += &wrap(
                 &format!("{others} are summarized: --node NAME shows one."),

@@ -7,7 +7,7 @@ use super::markdown::{code_block, escape, paragraph};
 use super::report::{CiCase, CiCaseStatus, CiReport};
 use crate::render::text::format::count;
 use crate::render::text::recipe;
-use crate::render::text::row::{SharedExplanation, TrialRow};
+use crate::render::text::row::{RowFactForm, SharedExplanation, TrialRow};
 
 impl CiCase {
     /// Gives a case that has its status the result and the facts of `row`.
@@ -18,9 +18,11 @@ impl CiCase {
         if self.status == CiCaseStatus::Passed {
             self.details.push(("result", row.result.clone()));
         }
-        let facts = row.facts().into_iter();
-        self.details
-            .extend(facts.map(|fact| (fact.label, fact.text)));
+        for fact in row.facts() {
+            let lines = fact.text.lines();
+            self.details
+                .extend(lines.map(|line| (fact.label, line.to_owned())));
+        }
         self
     }
 }
@@ -45,10 +47,11 @@ fn section(explanation: &SharedExplanation<'_>) -> String {
     let mut text = format!("\n### {}\n\n", escape(&explanation.heading()));
     for fact in explanation.facts() {
         text += &format!("- **{}:**", fact.label);
-        if fact.is_command {
-            text += &format!("\n  {}\n", code_block(&[fact.text]).lines().join("\n  "));
-        } else {
+        if fact.form == RowFactForm::Prose {
             text += &format!(" {}\n", paragraph(&fact.text));
+        } else {
+            let lines = fact.text.lines().map(str::to_owned).collect_vec();
+            text += &format!("\n  {}\n", code_block(&lines).lines().join("\n  "));
         }
     }
     text

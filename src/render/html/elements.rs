@@ -31,6 +31,14 @@ pub fn code(text: &str) -> Markup {
     markup!("<code>{}</code>", text)
 }
 
+/// Renders lines as they are.
+pub fn quotation(text: &str) -> Markup {
+    markup!(
+        "<pre class=\"quotation\">{}</pre>\n",
+        Markup::joined(text.lines(), "\n")
+    )
+}
+
 /// Renders `text` in the colour of `verdict`.
 pub fn verdict(verdict: Verdict, text: &str) -> Markup {
     markup!("<span class=\"verdict {}\">{}</span>", verdict.name(), text)

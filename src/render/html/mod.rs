@@ -12,8 +12,8 @@ mod table;
 
 pub use anchors::anchor;
 pub use elements::{
-    answer, caveats, code, command, details, facts, heading, paragraph, paragraphs, prose, section,
-    verdict,
+    answer, caveats, code, command, details, facts, heading, paragraph, paragraphs, prose,
+    quotation, section, verdict,
 };
 pub(crate) use markup::markup;
 pub use markup::{HtmlEscaped, Markup};

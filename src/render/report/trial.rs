@@ -12,7 +12,7 @@ use super::run;
 use crate::interrupts::interrupted;
 use crate::render::html::{self, Markup, markup};
 use crate::render::text::recipe;
-use crate::render::text::row::TrialRow;
+use crate::render::text::row::{RowFactForm, TrialRow};
 use crate::render::text::trial::TrialTable;
 
 pub fn verdict(tone: Option<Verdict>, text: &str) -> Markup {
@@ -72,10 +72,10 @@ pub fn explanations(rows: &[TrialRow]) -> Markup {
 
 fn facts(row: &TrialRow) -> Markup {
     let facts = row.facts().into_iter().map(|fact| {
-        let render = if fact.is_command {
-            html::command
-        } else {
-            html::prose
+        let render = match fact.form {
+            RowFactForm::Prose => html::prose,
+            RowFactForm::Command => html::command,
+            RowFactForm::Quotation => html::quotation,
         };
         (fact.label, render(&fact.text))
     });

@@ -23,7 +23,7 @@ pub fn value_label(series: &ChartSeries, value: f64) -> String {
 }
 
 /// Returns the rows, with at most `max_nodes` for roles.
-pub fn rows(chart: &RunChart, max_nodes: usize) -> String {
+pub fn rows(chart: &RunChart, max_nodes: usize, has_series: bool) -> String {
     if chart.is_empty() {
         return String::new();
     }
@@ -46,7 +46,8 @@ pub fn rows(chart: &RunChart, max_nodes: usize) -> String {
         text += &row("events", lane(&chart.events).trim_end());
     }
 
-    for series in chart.series(merged) {
+    let all_series = has_series.then(|| chart.series(merged));
+    for series in all_series.into_iter().flatten() {
         let bars = series.values.iter().map(|value| {
             let height = value
                 .filter(|value| *value > 0.0)

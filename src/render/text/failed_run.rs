@@ -7,15 +7,11 @@ use rebound_batch::program_test::{FailoverResult, TestDiagnosis, TestFinding};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_trial::judge::{ReasonKind, TrialResult};
-use rebound_trial::late_errors::LateErrors;
 
 use super::format::short_span;
 use super::row::{RowCause, RowExplanation, RowFact, RowReason, RowReasonKind};
 use super::summary::outages;
 use super::{executions, failed_run_summary as summary};
-
-/// The most groups of error replies without `--verbose`.
-const BRIEF_LATE_ERRORS: usize = 3;
 
 /// The amount of evidence in an explanation.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -91,29 +87,6 @@ impl<'a> FailedRun<'a> {
             .any(|accepted| std::ptr::eq(accepted, self.findings[0]))
     }
 
-    fn late_errors(&self) -> &'a [LateErrors] {
-        let diagnosis = self.findings[0].diagnosis.as_ref();
-        diagnosis.map_or(&[], |diagnosis| &diagnosis.late_errors)
-    }
-
-    fn late_error_facts(&self, detail: ExplanationDetail) -> Vec<RowFact> {
-        let all = self.late_errors();
-        let shown = if detail == ExplanationDetail::Verbose {
-            all.len()
-        } else {
-            all.len().min(BRIEF_LATE_ERRORS)
-        };
-
-        let texts = all[..shown].iter().map(summary::describe_late_errors);
-        let mut facts = texts
-            .map(|text| RowFact::prose("replies", &text))
-            .collect_vec();
-        if shown < all.len() {
-            facts.push(RowFact::prose("replies", "--verbose lists further errors."));
-        }
-        facts
-    }
-
     /// Returns the outage that the first finding is, or that has caused it.
     fn explaining_outage(&self) -> Option<&'a ExplainedOutage> {
         let first = self.findings[0];
@@ -169,7 +142,9 @@ impl<'a> FailedRun<'a> {
             accept.extend(values.map(|value| format!("--accept {value}")));
         }
 
-        let mut evidence = diagnosis.into_iter().flat_map(state_facts).collect_vec();
+        let exchange = diagnosis.and_then(|diagnosis| diagnosis.exchange.as_ref());
+        let mut evidence = exchange.into_iter().map(RowFact::of_exchange).collect_vec();
+        evidence.extend(diagnosis.into_iter().flat_map(state_facts));
         if let Some(diagnosis) = diagnosis
             && (is_open || detail == ExplanationDetail::Verbose)
         {
@@ -181,10 +156,6 @@ impl<'a> FailedRun<'a> {
             evidence.extend(outage_facts(diagnosis, detail));
             let output = self.program_facts(diagnosis, detail);
             evidence.extend(output.map(|text| RowFact::prose("output", &text)));
-        }
-        // Without a remedy, these replies are the best clue to the cause.
-        if remedies.is_empty() || detail == ExplanationDetail::Verbose {
-            evidence.extend(self.late_error_facts(detail));
         }
 
         RowExplanation {
@@ -282,7 +253,13 @@ impl<'a> FailedRun<'a> {
         diagnosis: &TestDiagnosis,
         detail: ExplanationDetail,
     ) -> impl Iterator<Item = String> {
-        let execution = diagnosis.execution.clone().unwrap_or_default();
+        let mut execution = diagnosis.execution.clone().unwrap_or_default();
+        if detail == ExplanationDetail::Brief {
+            // A program ends its own workers with SIGINT, SIGKILL or SIGTERM, also without a fault.
+            let children = &mut execution.failed_children;
+            children.retain(|child| !matches!(child.signal, Some(2 | 9 | 15)));
+            execution.failed_children_total = children.iter().map(|child| child.count).sum();
+        }
         let most_children = match detail {
             ExplanationDetail::Brief => 1,
             ExplanationDetail::Full => 2,

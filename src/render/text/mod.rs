@@ -5,6 +5,7 @@ pub mod baseline;
 pub mod benchmark;
 pub mod chart;
 pub mod comparison;
+pub mod exchange;
 pub mod executions;
 mod failed_run;
 mod failed_run_summary;

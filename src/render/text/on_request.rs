@@ -105,6 +105,7 @@ fn explain(report: &OnRequestReport, row: &RequestResult, verbose: bool) -> RowE
         why: remark.why.clone(),
     });
 
+    let traffic = row.exchange.iter().map(RowFact::of_exchange);
     RowExplanation {
         title: if row.checks.is_empty() {
             row.result.word().to_owned()
@@ -113,7 +114,7 @@ fn explain(report: &OnRequestReport, row: &RequestResult, verbose: bool) -> RowE
         },
         reasons: reasons.collect(),
         cause: RowCause::new(row.result, [kind], row.outage.as_ref()),
-        evidence: outage_facts(row, verbose),
+        evidence: traffic.chain(outage_facts(row, verbose)).collect(),
         remedies: row.remedies.clone(),
         replay: vec![report.replay.clone()],
         ..RowExplanation::default()

@@ -57,18 +57,41 @@ pub fn text<'a>(out: &Output, recipes: impl IntoIterator<Item = &'a RecipeExcerp
     text
 }
 
-/// Returns each option below its price, without the code around it.
-pub fn brief_text(out: &Output, recipe: &RecipeExcerpt) -> String {
-    let heading = escape(&format!("Options for {}", recipe.library));
-    let mut text = format!(
-        "\n{} (--verbose has the source to paste)\n",
-        out.paint(Style::Bold, &heading)
-    );
-    text += &wrap(&escape(&recipe.notes.join(" ")), "");
-
-    for option in &recipe.options {
-        text += &wrap(&describe_price(option), "  ");
-        text.extend(code_lines(&option.code).map(|line| format!("      {line}\n")));
+/// Returns the forms of a recipe for one screen, the longest first: each option below its price, the
+/// options that the program lacks, and only the heading. A program that has them all gets none.
+pub fn brief_forms(out: &Output, recipe: &RecipeExcerpt) -> Vec<String> {
+    let mut lacking = recipe
+        .options
+        .iter()
+        .filter(|option| !option.seems_set)
+        .peekable();
+    if lacking.peek().is_none() && !recipe.options.is_empty() {
+        return vec![String::new()];
     }
-    text
+
+    let title = out.paint(
+        Style::Bold,
+        &escape(&format!("Options for {}", recipe.library)),
+    );
+    let notes = wrap(&escape(&recipe.notes.join(" ")), "");
+    let code = |option: &PricedOption| -> String {
+        code_lines(&option.code)
+            .map(|line| format!("      {line}\n"))
+            .collect()
+    };
+    let priced =
+        (recipe.options.iter()).map(|option| wrap(&describe_price(option), "  ") + &code(option));
+
+    let warning = format!("\n{title} (each has a price: read --verbose before you set them)\n");
+    vec![
+        format!(
+            "\n{title} (--verbose has the source to paste)\n{notes}{}",
+            priced.collect::<String>()
+        ),
+        format!("{warning}{notes}{}", lacking.map(code).collect::<String>()),
+        format!(
+            "\n{}: see --verbose\n",
+            out.paint(Style::Bold, &heading(recipe))
+        ),
+    ]
 }

@@ -457,15 +457,19 @@ fn failed_requests(
 
 /// Returns the cause of the bounces in the row that has the most, whoever owns them.
 pub fn bounce_cause(report: &TestReport) -> Option<String> {
+    let (name, finding) = worst_bounce(report)?;
+    Some(escape(&format!("Bounce in {name}: {}", finding.why)))
+}
+
+/// Returns the name of the row with the most bounces, and its finding.
+pub(super) fn worst_bounce(report: &TestReport) -> Option<(String, &TestFinding)> {
     let bounces = report.results().filter_map(|(program, row)| {
         let finding = row.findings().find(|finding| is_bounce(finding))?;
         Some((program, row, finding))
     });
     let count = |row: &FailoverResult| row.worst.as_ref().map(|worst| worst.bounces);
     let (program, row, finding) = bounces.min_by_key(|(_, row, _)| Reverse(count(row)))?;
-
-    let name = row_name(report, program, row);
-    Some(escape(&format!("Bounce in {name}: {}", finding.why)))
+    Some((row_name(report, program, row), finding))
 }
 
 /// Returns whether each row that does not pass fails for a bounce, which is then the worst cause.

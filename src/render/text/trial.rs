@@ -273,9 +273,7 @@ impl TrialTable {
 pub(super) fn quoted_output(row: &TrialRow, out: &Output) -> String {
     let messages = row.new_output.iter();
     if out.verbose() {
-        messages
-            .map(|message| new_output::line(message, usize::MAX))
-            .collect()
+        messages.map(new_output::line).collect()
     } else if row.is_accepted {
         String::new()
     } else {
@@ -285,7 +283,7 @@ pub(super) fn quoted_output(row: &TrialRow, out: &Output) -> String {
             .is_some_and(|second| second.harm.is_some());
         messages
             .take(if has_second_harm { 2 } else { 1 })
-            .map(|message| new_output::line(message, width::text()))
+            .map(new_output::line)
             .collect()
     }
 }

@@ -68,7 +68,7 @@ fn every_format_quotes_the_errors_and_only_a_limit_fails_them() {
     assert_eq!(ended.code, 3, "{}", ended.stderr);
     for text in all_formats(&lab, &ended.stdout) {
         assert!(text.contains(" of 10 items ("), "{text}");
-        assert!(text.contains(" times, last at "), "{text}");
+        assert!(text.contains(", last at "), "{text}");
     }
 
     let failed = output(&lab, &format!("{test} --max-errors 0 {program}"), 1);

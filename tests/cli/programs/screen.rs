@@ -5,8 +5,7 @@ use itertools::iproduct;
 use super::advice::lab;
 use crate::sampling::each_in_ci;
 
-/// "About one screen". The longest recipes are those for Java.
-const MOST_LINES_OF_FAILURE: usize = 60;
+const MOST_LINES_OF_FAILURE: usize = 50;
 
 const TEST: &str = "rebound test --version 9.1 --duration 5s --max-time 0 --resume state.json";
 const SHORT_FAULTS: &str = "--failover planned,slow-hand-over,crash,silent-host,frozen-primary,\
@@ -49,7 +48,7 @@ fn a_failure_fits_one_screen_and_names_each_failed_row() {
         assert_eq!(code, 1, "{brief}");
         assert!(brief.lines().count() <= MOST_LINES_OF_FAILURE, "{brief}");
 
-        for label in ["\n  why ", "\n  replay ", "\n  keep "] {
+        for label in ["\n  why ", "\n  traffic ", "\n  replay ", "\n  keep "] {
             assert_eq!(brief.matches(label).count(), 1, "{label}: {brief}");
         }
         assert!(verbose.contains("  phase ") && !brief.contains("  phase "));
@@ -74,4 +73,26 @@ fn a_deliberate_loss_is_the_headline_only_if_it_exceeds_a_limit() {
     let (_, brief, _) = reports("--failover lagging-replica --max-lost-writes 0", "");
     assert!(brief.contains("Worst loss: lagging-replica"), "{brief}");
     assert!(brief.contains("with WAIT"), "{brief}");
+}
+
+#[test]
+#[ignore = "large: tests a program in all failovers of a cluster"]
+fn a_test_of_every_failover_fits_one_screen() {
+    let lab = lab();
+    lab.write("quoted.py", include_str!("quoted.py"));
+    let options = "--version 9.1 --mode cluster --duration 5s --extra-runs 0";
+    let ended = lab.shell(&format!(
+        "rebound test {options} -- python3 -S quoted.py gives-up"
+    ));
+
+    let text = ended.stdout;
+    assert!(text.lines().count() <= MOST_LINES_OF_FAILURE, "{text}");
+    for part in [
+        "\n  traffic ",
+        "\n  replay ",
+        "slot-migration",
+        "silent-host",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
 }

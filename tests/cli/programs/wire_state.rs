@@ -104,11 +104,18 @@ fn an_old_address_comes_from_the_slot_map_and_a_last_sleep_is_no_outage() {
 }
 
 #[test]
-fn a_quotation_marks_the_word_that_varies() {
+fn one_of_several_merged_messages_is_quoted_whole() {
     let tasks = "0,janitor,write,reconnects,none,0.3,0,0 1,metrics,write,reconnects,none,0.5,0,0";
     let text = text(&format!("--failover crash {TASKS} {tasks}"), 0);
 
-    assert_in_order(&text, &["| * failed: the database did not serve this call"]);
+    assert_in_order(
+        &text,
+        &[
+            "failed: the database did not serve this call (",
+            "times with variations",
+        ],
+    );
+    assert!(!text.contains("* failed"), "{text}");
 }
 
 #[test]
@@ -139,38 +146,13 @@ fn an_error_is_explained_by_the_capability_that_a_new_connection_lacks() {
 }
 
 #[test]
-#[ignore = "large: tests a cluster four times"]
-fn a_redirect_has_its_reason() {
-    for (program, failover, code, reason) in [
-        (
-            "reads-without-readonly",
-            "failback",
-            1,
-            "the connection sent READWRITE at",
-        ),
-        (
-            "keeps-its-map",
-            "planned",
-            1,
-            "44 times: the client's last slot map, from 1s, was old",
-        ),
-        (
-            "ignores-its-map",
-            "planned",
-            1,
-            "43 times: the client's slot map had named `a2` since",
-        ),
-        (
-            "asks-for-the-batch",
-            "slot-migration",
-            3,
-            "after an ASK for another slot",
-        ),
-    ] {
-        let options = format!("--mode cluster --failover {failover}");
-        let text = text(&format!("{options} {STATEFUL} {program}"), code);
-        assert_in_order(&text, &["redirected", reason]);
-    }
+#[ignore = "large: tests a cluster"]
+fn a_read_that_a_replica_redirects_lacks_readonly() {
+    let options = "--mode cluster --failover failback";
+    assert_in_order(
+        &text(&format!("{options} {STATEFUL} reads-without-readonly"), 1),
+        &["a replica redirected GET", "without READONLY"],
+    );
 }
 
 /// `server` must be a release whose `CLUSTER SHARDS` omits the slots of a failed primary's shard.

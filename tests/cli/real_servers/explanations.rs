@@ -239,11 +239,17 @@ fn a_reset_replica_is_no_second_primary_but_needs_its_own_shard_id() {
 #[ignore = "slow: needs REBOUND_OLD_SERVERS"]
 fn the_pause_of_a_real_old_release_is_not_the_clients() {
     let servers = format!("--server {}", server("6.2.6").display());
-    crate::programs::late_errors::check_leftover_pause(&servers);
+    crate::programs::old_releases::check_leftover_pause(&servers);
 }
 
 #[test]
 #[ignore = "slow: needs REBOUND_OLD_SERVERS"]
 fn a_wrong_slot_map_appears_in_the_row_of_the_client_that_it_misleads() {
     crate::programs::wire_state::check_wrong_slot_map(&server("7.2.4").display().to_string());
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_replay_quotes_a_real_servers_own_errors() {
+    crate::programs::exchanges::check_real_errors(&server("7.0.15").to_string_lossy());
 }

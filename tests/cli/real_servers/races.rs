@@ -57,8 +57,8 @@ fn a_failover_before_sentinels_info_names_that_request_and_no_delay() {
     assert_has(
         race["words"].as_str().unwrap(),
         &[
-            "`SENTINEL FAILOVER m` got `NOGOODSLAVE",
-            "it got `OK`",
+            "`SENTINEL FAILOVER m` got `-NOGOODSLAVE",
+            "it got `+OK`",
             "the reply to `INFO`",
         ],
     );

@@ -7,12 +7,14 @@
 //!
 //! `report` joins the stages for one outage, and has the stored form of the result. Code that
 //! joins or compares phases uses their `identity`.
+//! `exchange` quotes the traffic around a failure.
 //! `harm_change` compares the harm of a run with a stored record.
 //!
 //! Programs use the stable items through `rebound-sim`, `rebound-view` and `rebound-batch`.
 
 pub mod diagnosis;
 pub mod events;
+pub mod exchange;
 mod governing;
 pub mod harm_change;
 mod identity;

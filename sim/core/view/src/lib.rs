@@ -21,6 +21,7 @@ mod large_cluster;
 mod run;
 mod story;
 mod timeline;
+mod wire;
 
 pub use choice::{describe_choice, ordinal};
 pub use flagged::main_finding;
@@ -41,3 +42,4 @@ pub use timeline::{
     TimeWindow, Timeline, TimelineBuilder, TimelineEventClass, TimelineEventText, TimelineLane,
     TimelineLaneKind, TimelineStateBand, UndeliveredMessage,
 };
+pub use wire::ModelledWireRecorder;

@@ -13,9 +13,9 @@ use super::finding_fragment;
 use crate::render::diagram::StoryDiagram;
 use crate::render::html::{self, Markup, command, markup};
 use crate::render::text::format::{affected_suffix, count, finding_background, short_span};
-use crate::render::text::required_steps;
 use crate::render::text::summary::outages::{self, SharedOutage};
 use crate::render::text::summary::{findings, traffic};
+use crate::render::text::{exchange, required_steps};
 
 /// The maximum number of timeline links per cause.
 const MAX_LINKS: usize = 4;
@@ -115,11 +115,14 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
     let why = once(run.abbreviations().explanation(worst))
         .chain(background)
         .join(" ");
+    let traffic = run.explanation.exchange_of(worst, &run.report);
+    let traffic = traffic.map(|found| html::quotation(&exchange::lines(found, 80).join("\n")));
     let mut html = markup!(
-        "<li>\n<p class=\"why\"><strong>{}</strong>{}: {}</p>\n<p class=\"faint\">Owner: {}. ",
+        "<li>\n<p class=\"why\"><strong>{}</strong>{}: {}</p>\n{}<p class=\"faint\">Owner: {}. ",
         worst.check.name(),
         affected_suffix(worst),
         html::prose(&why),
+        traffic,
         worst.owner().name()
     );
 

@@ -5,12 +5,13 @@ use std::cmp::Reverse;
 use itertools::Itertools;
 use rebound_sim::scenario::escape;
 
-use super::{RowExplanation, RowFact, RowReason, TrialRow};
+use super::{RowExplanation, RowFact, RowFactForm, RowReason, TrialRow};
 use crate::output::{Output, Style};
 use crate::render::text::format::{labelled, wrap};
+use crate::render::text::summary::{OneScreenReport, PartRank};
 
 /// The column at which the text after a label begins.
-const COLUMN: usize = 10;
+pub(super) const COLUMN: usize = 10;
 
 /// The explanations of one cause, with the names of their rows. The first stands for all.
 pub struct SharedExplanation<'a>(Vec<(&'a str, &'a RowExplanation)>);
@@ -60,11 +61,11 @@ impl<'a> SharedExplanation<'a> {
     /// Explains the worst cause in a few lines, with its commands, and names the others.
     ///
     /// A cause that is new since a baseline takes precedence, because it decides the exit code.
-    pub fn brief_text_of(rows: &'a [TrialRow], out: &Output) -> String {
+    pub fn add_briefly(rows: &'a [TrialRow], out: &Output, layout: &mut OneScreenReport) {
         let mut groups = Self::group(rows, |explanation| !explanation.is_minor);
         groups.sort_by_key(|group| !group.explanations().any(|one| one.is_new));
         let Some((worst, others)) = groups.split_first() else {
-            return String::new();
+            return;
         };
 
         let mut facts = worst.account();
@@ -75,13 +76,31 @@ impl<'a> SharedExplanation<'a> {
         if let Some(keep) = &first.keep {
             facts.push(RowFact::command("keep", keep));
         }
-        let mut text = worst.text_with(&facts, out);
+        let full = Self::text_with(&worst.heading(), &facts, out);
+        facts.retain(|fact| {
+            fact.form != RowFactForm::Prose || ["why", "remedy"].contains(&fact.label)
+        });
+        let brief = Self::text_with(&worst.mention(), &facts, out);
+        layout.shortenable(PartRank::MainDetail, full, brief);
 
         if !others.is_empty() {
-            text += &format!("\n{}\n", out.paint(Style::Bold, "Other causes"));
-            text.extend(others.iter().map(|group| wrap(&group.mention(), "  ")));
+            let heading = format!("\n{}\n", out.paint(Style::Bold, "Other causes"));
+            let list: String = others
+                .iter()
+                .map(|group| wrap(&group.mention(), "  "))
+                .collect();
+            let names = others
+                .iter()
+                .flat_map(|group| group.names(|_| true))
+                .unique()
+                .join(", ");
+            let brief = wrap(&format!("{}: see --verbose", escape(&names)), "  ");
+            layout.shortenable(
+                PartRank::Figures,
+                format!("{heading}{list}"),
+                heading + &brief,
+            );
         }
-        text
     }
 
     /// Returns the heading, and the further checks that its rows have failed.
@@ -210,17 +229,18 @@ impl<'a> SharedExplanation<'a> {
     }
 
     fn text(&self, out: &Output) -> String {
-        self.text_with(&self.facts(), out)
+        Self::text_with(&self.heading(), &self.facts(), out)
     }
 
-    fn text_with(&self, facts: &[RowFact], out: &Output) -> String {
-        let mut text = format!("\n{}\n", out.paint(Style::Bold, &self.heading()));
+    fn text_with(heading: &str, facts: &[RowFact], out: &Output) -> String {
+        let mut text = format!("\n{}\n", out.paint(Style::Bold, heading));
         for fact in facts {
             let label = format!("  {}", fact.label);
-            if fact.is_command {
-                text += &format!("{label:COLUMN$}{}\n", fact.text);
-            } else {
+            if fact.form == RowFactForm::Prose {
                 text += &labelled(&label, COLUMN, &fact.text);
+            } else {
+                let lines = fact.text.lines().join(&format!("\n{:COLUMN$}", ""));
+                text += &format!("{label:COLUMN$}{lines}\n");
             }
         }
         text

@@ -7,7 +7,7 @@ mod grouping;
 
 use std::cmp::Reverse;
 
-use rebound_batch::explain::ExplainedOutage;
+use rebound_batch::explain::{ExplainedOutage, WireExchange};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
@@ -15,8 +15,8 @@ use rebound_trial::judge::TrialResult;
 use rebound_trial::output::NewMessage;
 
 use super::format::short_span;
-use super::new_output;
 use super::summary::outages;
+use super::{exchange, new_output, width};
 pub use cause::{RowCause, RowReasonKind, main_phase};
 pub use grouping::SharedExplanation;
 
@@ -132,13 +132,21 @@ impl RowReason {
     }
 }
 
-/// A labelled line of an explanation, without control characters.
+/// A labelled part of an explanation. Only a quotation has a control character, the line break.
 #[derive(Clone)]
 pub struct RowFact {
     pub label: &'static str,
     pub text: String,
-    /// True if it is for a shell, so that no format may wrap or shorten it.
-    pub is_command: bool,
+    pub form: RowFactForm,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum RowFactForm {
+    Prose,
+    /// It is for a shell, so no format may wrap or shorten it.
+    Command,
+    /// It has several lines, which no format may wrap.
+    Quotation,
 }
 
 impl RowFact {
@@ -146,14 +154,23 @@ impl RowFact {
         RowFact {
             label,
             text: escape(text),
-            is_command: false,
+            form: RowFactForm::Prose,
         }
     }
 
     pub fn command(label: &'static str, text: &str) -> RowFact {
         RowFact {
-            is_command: true,
+            form: RowFactForm::Command,
             ..RowFact::prose(label, text)
+        }
+    }
+
+    pub fn of_exchange(exchange: &WireExchange) -> RowFact {
+        let columns = width::text() - grouping::COLUMN;
+        RowFact {
+            label: "traffic",
+            text: exchange::lines(exchange, columns).join("\n"),
+            form: RowFactForm::Quotation,
         }
     }
 

@@ -35,27 +35,30 @@ impl Abbreviations {
     }
 
     pub fn apply(&self, sentence: &str) -> String {
-        self.with_short_names(with_short_times(sentence))
+        self.with_short_names(&with_short_times(sentence))
     }
 
     /// Returns a finding's explanation, shortened unless its exact times are the evidence or are a
     /// program's own words.
     pub fn explanation(&self, finding: &Finding) -> String {
-        if matches!(
-            finding.check,
-            CheckId::Linearizability | CheckId::ProgramFailed
-        ) {
-            self.with_short_names(finding.why.clone())
+        if finding.check == CheckId::ProgramFailed {
+            finding.why.clone()
+        } else if finding.check == CheckId::Linearizability {
+            self.with_short_names(&finding.why)
         } else {
             self.apply(&finding.why)
         }
     }
 
-    fn with_short_names(&self, mut text: String) -> String {
-        for (full, short) in &self.names {
-            text = text.replace(full, short);
+    /// Quoted data stay as they are.
+    fn with_short_names(&self, text: &str) -> String {
+        let mut parts: Vec<String> = text.split('"').map(str::to_owned).collect();
+        for unquoted in parts.iter_mut().step_by(2) {
+            for (full, short) in &self.names {
+                *unquoted = unquoted.replace(full, short);
+            }
         }
-        text
+        parts.join("\"")
     }
 }
 
@@ -118,8 +121,8 @@ mod tests {
         let plan = rebound_sim::scenario::parse(text, "s.json").unwrap();
         assert_eq!(
             Abbreviations::of(&plan)
-                .apply(r#"db-0.db.svc had "a 1.000000s b" for 2.5s at 70.712345s, and 3.321358s."#),
-            r#"db-0 had "a 1.000000s b" for 2.5s at 70.7s, and 3.32s."#
+                .apply(r#"db-0.db.svc had "db-1.db.svc 1.000000s b" for 2.5s at 70.712345s, and 3.321358s."#),
+            r#"db-0 had "db-1.db.svc 1.000000s b" for 2.5s at 70.7s, and 3.32s."#
         );
     }
 }

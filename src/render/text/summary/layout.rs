@@ -123,16 +123,17 @@ impl OneScreenReport {
 
     /// Returns all parts if `is_verbose`, and otherwise those that fit on one screen.
     pub fn render(self, is_verbose: bool) -> String {
-        self.fit(if is_verbose { usize::MAX } else { MAX_LINES })
+        self.fit(if is_verbose { usize::MAX } else { MAX_LINES }, COLUMNS)
     }
 
-    /// Returns the required parts, and as many optional ones as fit into `lines` lines.
-    fn fit(mut self, lines: usize) -> String {
+    /// Returns the required parts, and as many optional ones as fit into a terminal of this size.
+    pub fn fit(mut self, lines: usize, columns: usize) -> String {
         let mut by_rank: Vec<usize> = (0..self.parts.len()).collect();
         by_rank.compact_sort_by_key(|index| self.parts[*index].rank);
 
         let mut chosen: Vec<usize> = self.parts.iter().map(|part| part.forms.len() - 1).collect();
-        let height = |index: usize, form: usize| height_in_lines(&self.parts[index].forms[form]);
+        let height =
+            |index: usize, form: usize| height_in_lines(&self.parts[index].forms[form], columns);
         let mut used: usize = (0..chosen.len())
             .map(|index| height(index, chosen[index]))
             .sum();
@@ -154,10 +155,10 @@ impl OneScreenReport {
     }
 }
 
-/// Returns the lines that `text` takes on a terminal of 80 columns.
-fn height_in_lines(text: &str) -> usize {
+/// Returns the lines that `text` takes on a terminal.
+fn height_in_lines(text: &str, columns: usize) -> usize {
     text.lines()
-        .map(|line| display_width(line).div_ceil(COLUMNS).max(1))
+        .map(|line| display_width(line).div_ceil(columns).max(1))
         .sum()
 }
 
@@ -174,7 +175,7 @@ mod tests {
                 (name.to_owned(), Some((PartRank::FurtherFinding, text)))
             });
             layout.further_findings(findings.into_iter());
-            assert_eq!(layout.fit(lines), expected);
+            assert_eq!(layout.fit(lines, COLUMNS), expected);
         }
     }
 
@@ -184,7 +185,7 @@ mod tests {
             let mut layout = OneScreenReport::default();
             layout.shortenable(PartRank::Outage, "long\ntext\n".into(), "brief\n".into());
             layout.optional(PartRank::Warning, "warning\n");
-            assert_eq!(layout.fit(lines), expected);
+            assert_eq!(layout.fit(lines, COLUMNS), expected);
         }
     }
 
@@ -196,6 +197,9 @@ mod tests {
         layout.optional(PartRank::Warning, "a\n");
         layout.optional(PartRank::Remark, "no room left\n");
         layout.required(format!("{}\n", "x".repeat(81)));
-        assert_eq!(layout.fit(4), format!("c\na\n{}\n", "x".repeat(81)));
+        assert_eq!(
+            layout.fit(4, COLUMNS),
+            format!("c\na\n{}\n", "x".repeat(81))
+        );
     }
 }

@@ -5,7 +5,7 @@ use rebound_net::{HostId, PacketLoss};
 use rebound_scenario::scenario::DiskFault;
 use rebound_scenario::scenario::intervention::Intervention;
 use rebound_server::sentinel::SentinelId;
-use rebound_server::valkey::{Addr, HashSlot, Message, NodeId};
+use rebound_server::valkey::{Addr, HashSlot, Message, NodeId, Reply};
 
 /// A fact about one host. The code that first meets the fact parses it, and nothing else does.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,6 +57,8 @@ pub enum Annotation {
         /// `false` if all its nodes are now down, so that it refuses connections.
         has_backend: bool,
     },
+    /// The server's own text, with its dash, of an error or a redirect that the trace is about to have.
+    ErrorText(Reply, String),
     /// A process has logged a failure.
     Complaint {
         /// The line, to be quoted.

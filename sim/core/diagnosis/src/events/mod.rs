@@ -1,6 +1,7 @@
 //! The events of a run, and the [`Sink`] that receives them.
 
 mod annotation;
+mod error_texts;
 mod exchange;
 mod failure;
 mod record;
@@ -15,6 +16,7 @@ use rebound_scenario::results::{Cause, Finding, Margin, ReadOrWrite, TimeBins};
 use rebound_server::valkey::{Message, NodeId};
 
 pub use annotation::{Annotation, DnsAnswer};
+pub use error_texts::ErrorTexts;
 pub use exchange::{CommandExchange, ExchangeOutcome, RecordedReply, ReplicatedCommand};
 pub use record::{Event, FaultKind, Record};
 
@@ -73,6 +75,10 @@ pub struct ClientOutage {
     pub of_consumer: bool,
     /// The number of a real client's command, if it concerns only the requests with that pattern.
     pub only_like: Option<u32>,
+    /// `true` if its commands need a primary only because they are transactions, which write nothing.
+    pub only_reads: bool,
+    /// The last time at which any shard served a real client, if the others have stopped too.
+    pub last_served_at: Option<Time>,
     /// The start and the end of a long pause between a real client's last failure and its next
     /// command, if the run does not show whether the client had anything to send in it.
     pub pause: Option<(Time, Time)>,
@@ -110,9 +116,16 @@ impl ClientOutage {
             has_ended,
             of_consumer: false,
             only_like: None,
+            only_reads: false,
+            last_served_at: None,
             pause: None,
             silence: None,
         }
+    }
+
+    /// Returns whether reports count it among the outages of writes.
+    pub fn is_of_writes(&self) -> bool {
+        self.kind == ReadOrWrite::Write && !self.only_reads
     }
 
     pub fn length(&self) -> Duration {

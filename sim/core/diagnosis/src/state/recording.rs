@@ -342,7 +342,9 @@ impl Sink for OutageRecorder<'_> {
             self.refusals.annotate(at, host, annotation);
             if !matches!(
                 annotation,
-                Annotation::Complaint { .. } | Annotation::RefusedConnection(_)
+                Annotation::Complaint { .. }
+                    | Annotation::RefusedConnection(_)
+                    | Annotation::ErrorText(..)
             ) {
                 self.annotations.push((at, host, annotation.clone()));
             }

@@ -40,6 +40,7 @@ impl Wording<'_> {
             | Annotation::SetSlotSent(_)
             | Annotation::MigrateBlocks { .. }
             | Annotation::MigrateEnds
+            | Annotation::ErrorText(..)
             | Annotation::ProxyRerouted { .. }
             | Annotation::WaitsToShutDown
             | Annotation::Complaint { .. } => return None,

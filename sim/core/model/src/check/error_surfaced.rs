@@ -15,14 +15,12 @@ use rebound_engine::Time;
 use rebound_scenario::results::{FindingDetail, Harm, HarmfulOutage, Owner, ReadOrWrite};
 use rebound_scenario::scenario::Plan;
 use rebound_server::text::grouped;
-use rebound_server::valkey::{CommandKind, ErrorKind, NodeId};
+use rebound_server::valkey::{CommandKind, ErrorKind, NodeId, Reply};
 
 /// The occurrences of one error code that have one owner.
 #[derive(Clone, Debug)]
 struct ErrorCount {
     code: &'static str,
-    /// The code that they all had on the wire. `code` is `ERR` for any that the model lacks.
-    wire_code: Option<String>,
     owner: Owner,
     count: u64,
     first: ErrorExample,
@@ -141,16 +139,17 @@ impl ErrorSurfacedCheck {
         example: &ErrorExample,
         is_first: bool,
     ) -> String {
+        let is_real = plan.is_external(example.command.0);
+
         // A cluster sends no error of that name, but `MOVED` and `ASK`.
         let is_cluster_redirect =
             plan.cluster.is_some() && CommandOutcome::Redirect.code() == Some(kind.code);
         let noun = match kind.code {
             Cause::FAILED_CALL => "failed call".to_owned(),
             _ if is_cluster_redirect => "redirect error".to_owned(),
-            _ => kind
-                .wire_code
-                .as_ref()
-                .map_or("error".to_owned(), |code| format!("{code} error")),
+            // That code stands for any error that the model lacks.
+            "ERR" if is_real => "error".to_owned(),
+            code => format!("{code} error"),
         };
 
         // Errors with one code but different owners are separate findings, and need telling apart.
@@ -166,7 +165,14 @@ impl ErrorSurfacedCheck {
         };
 
         let position = if is_first { "The first" } else { "One" };
+        let alike = self.kinds.iter().filter(|other| other.code == kind.code);
         let mut summary = match kind.count {
+            // A program's own messages count these errors too, whoever owns them.
+            _ if is_real && is_shared => format!(
+                "{position} {which}case among {} {noun}s: {}.",
+                grouped(alike.map(|other| other.count).sum::<u64>()),
+                example.description
+            ),
             1 => format!("The only {which}{noun}: {}.", example.description),
             count => format!(
                 "{position} of {} {which}{noun}s: {}.",
@@ -221,19 +227,11 @@ impl ErrorSurfacedCheck {
         let of_bounce = state.owner_if_bouncing(error.command.1, request);
         let owner = of_bounce.unwrap_or(of_error);
 
-        let wire_code = recorded_reply(&state.plan, error)
-            .and_then(|reply| reply.split(' ').next())
-            .unwrap_or(code);
-
         if let Some(kind) = self
             .kinds
             .iter_mut()
             .find(|kind| kind.code == code && kind.owner == owner)
         {
-            // The finding names the code on the wire only if all of its errors share it.
-            if kind.wire_code.as_deref() != Some(wire_code) {
-                kind.wire_code = None;
-            }
             kind.count += 1;
             kind.last_at = at;
             kind.last_of_client.insert(error.command.0, error.clone());
@@ -242,7 +240,6 @@ impl ErrorSurfacedCheck {
 
         self.kinds.push(ErrorCount {
             code,
-            wire_code: Some(wire_code.to_owned()),
             owner,
             count: 1,
             first: example(error, state),
@@ -265,7 +262,7 @@ fn example(error: &SurfacedError, state: &CheckState) -> ErrorExample {
     ErrorExample {
         at: request.period.end,
         command: error.command,
-        description: describe(&state.plan, error, node),
+        description: describe(state, error, node),
         node,
         fact: state.service.deciding_fact(Some(host), &wait),
         is_stand_in: error.is_stand_in,
@@ -285,13 +282,16 @@ fn wait_of(plan: &Plan, error: &SurfacedError) -> UnservedRequest {
 }
 
 /// Says what the application got, as the end of a sentence.
-fn describe(plan: &Plan, error: &SurfacedError, node: Option<NodeId>) -> String {
+fn describe(state: &CheckState, error: &SurfacedError, node: Option<NodeId>) -> String {
+    let plan = &*state.plan;
     let (client, number, _) = error.command;
     let hops = plan.observed_hops(client, number);
     let what = match (&error.message, error.outcome) {
         (Some(message), _) => return format!("the caller got \"{message}\""),
         (None, Some(CommandOutcome::Error(kind))) => {
-            let reply = recorded_reply(plan, error);
+            let recorded = (plan.visit.as_ref()).and_then(|all| all.command_error(client, number));
+            let of_server = state.service.error_texts.get(Reply::Error(kind));
+            let reply = recorded.or(of_server.map(|text| &text[1..]));
             &format!("\"{}\"", reply.unwrap_or(&kind.text()[1..]))
         }
         (None, Some(CommandOutcome::Redirect)) if !hops.is_empty() => "another redirect",
@@ -327,13 +327,4 @@ fn describe(plan: &Plan, error: &SurfacedError, node: Option<NodeId>) -> String 
             "the client resent the request after {redirects}, then got {what}{from}, and gave up"
         )
     }
-}
-
-/// Returns the text that a real client received, if the error is of no kind that the model names.
-fn recorded_reply<'a>(plan: &'a Plan, error: &SurfacedError) -> Option<&'a str> {
-    if error.outcome != Some(CommandOutcome::Error(ErrorKind::Other)) {
-        return None;
-    }
-    let (client, number, _) = error.command;
-    plan.visit.as_ref()?.command_error(client, number)
 }

@@ -13,7 +13,7 @@ use rebound_engine::Time;
 use rebound_net::{ConnId, HostId, LostPacket, PacketLoss, TcpEvent};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
-    ExternalRequestId, Message, NodeId, Request, RequestTag, ServerEvent,
+    ErrorKind, ExternalRequestId, Message, NodeId, Reply, Request, RequestTag, ServerEvent,
 };
 
 use super::recorder::TraceRecorder;
@@ -116,6 +116,25 @@ impl TracePlayback<'_> {
         }
     }
 
+    /// Tells the sink the text that a real client got, if `message` is an error for one.
+    fn announce_error(&mut self, at: Time, [from, to]: [HostId; 2], message: Message) {
+        if let Message::Reply { tag, reply } = message
+            && to >= self.first_machine
+            && let Some((clients, request)) = self.plan.visit.as_ref().zip(tag.part_of())
+            && let Some(text) = clients.reply(ExternalRequestId(request))
+            && text.starts_with('-')
+        {
+            let is_translated = matches!(reply, Reply::Error(_) | Reply::Redirect(_));
+            let reply = if is_translated {
+                reply
+            } else {
+                Reply::Error(ErrorKind::Other)
+            };
+            let annotation = Annotation::ErrorText(reply, text.to_owned());
+            self.sink.inner.annotate(at, from, &annotation);
+        }
+    }
+
     fn attribute_tcp(&mut self, event: &mut TcpEvent<Message>) {
         let announced = self.announced_owner.take();
         match event {
@@ -181,6 +200,12 @@ impl Sink for TracePlayback<'_> {
         } else {
             self.advance(at, None);
         }
+        if let Event::Net(TcpEvent::Delivered {
+            from, to, message, ..
+        }) = event
+        {
+            self.announce_error(at, [from, to], message);
+        }
         match &mut event {
             Event::Net(event) => self.attribute_tcp(event),
             Event::Node(_, event) => self.attribute_server_event(event),
@@ -203,6 +228,7 @@ impl Sink for TracePlayback<'_> {
             self.advance(sending.at, Some(sending.from));
         }
         if self.sink.wants_sendings() {
+            self.announce_error(sending.at, [sending.from, sending.to], sending.message);
             let mut sending = *sending;
             let ends = [&mut sending.from, &mut sending.to];
             self.attribute_message(sending.conn, ends, &mut sending.message);

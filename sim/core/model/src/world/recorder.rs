@@ -8,6 +8,7 @@ use std::sync::Arc;
 use super::ActiveRun;
 use super::client_metrics::ClientMetrics;
 use super::counters::RunCounters;
+use super::hand_overs::HandOverTracker;
 use super::steps::TimelineStepTracker;
 use super::warm_up::ClientStartBarrier;
 use crate::check::{Checks, EventKind};
@@ -23,6 +24,7 @@ use rebound_server::valkey::{Message, MgetValueTable, NodeId, ServerEvent};
 pub(super) struct TraceRecorder {
     pub(super) hash: TraceHasher,
     pub(super) counters: RunCounters,
+    pub(super) hand_overs: HandOverTracker,
     pub(super) metrics: ClientMetrics,
     pub(super) checks: Checks,
     pub(super) steps: TimelineStepTracker,
@@ -34,6 +36,7 @@ impl TraceRecorder {
         TraceRecorder {
             hash: TraceHasher::default(),
             counters: RunCounters::default(),
+            hand_overs: HandOverTracker::new(plan),
             metrics: ClientMetrics::new(plan),
             checks,
             steps: TimelineStepTracker::new(plan),
@@ -45,6 +48,7 @@ impl TraceRecorder {
     pub(super) fn reset(&mut self, plan: &Arc<Plan>) {
         self.hash.reset();
         self.counters = RunCounters::default();
+        self.hand_overs = HandOverTracker::new(plan);
         self.metrics.reset();
         self.checks.reset(plan);
         self.steps.reset();
@@ -99,6 +103,7 @@ impl TraceRecorder {
             Event::Sentinel { .. } | Event::Fault { .. } => {
                 self.hash.absorb(now, event);
                 if let Event::Fault { kind, from, .. } = *event {
+                    self.hand_overs.observe_fault(kind, from);
                     self.metrics.observe_fault(now, kind, from);
                 }
                 self.publish(sink, now, event);
@@ -136,6 +141,7 @@ impl TraceRecorder {
     ) {
         self.hash.absorb_node(now, id, event);
         self.counters.observe_node(event);
+        self.hand_overs.observe_node(id, event);
         self.metrics.observe_node(now, id, event);
         if sink.wants_records() || self.checks.has_subscriber(EventKind::of_node(event)) {
             self.publish(sink, now, &Event::Node(id, *event));
@@ -196,6 +202,9 @@ impl ActiveRun<'_> {
     pub(super) fn annotate(&mut self, now: Time, host: HostId, annotation: &Annotation) {
         self.sink.inner.annotate(now, host, annotation);
         self.state.recorder.checks.annotate(now, host, annotation);
+        if let Annotation::ErrorText(_, text) = annotation {
+            self.state.recorder.steps.real_error = Some(text[1..].to_owned());
+        }
         if let Some(line) = Wording(&self.state.plan).annotation(annotation) {
             self.state.recorder.hash.absorb_log(now, host, &line);
             self.sink.log(now, host, &line);

@@ -13,12 +13,12 @@ use super::intervention::Intervention;
 use super::programs::busy_loop::BusyLoop;
 use super::programs::requests::{DroppedJob, ProgramRequest, RequestNames};
 use super::programs::sockets::{DeliveryQuery, SynResponse};
-use super::programs::wire_state::{ExplainedRedirect, LostSetting, SlotMapAnswer};
+use super::programs::wire_state::{LostSetting, SlotMapAnswer};
 use super::programs::{ProgramEvent, ProgramInput};
 use super::wire_evidence::{
-    ClientStall, CommandCatalog, ErrorReply, ObservedHop, OvertakenCommand, PossibleWrite,
-    SubscriberSilence,
+    ClientStall, CommandCatalog, ObservedHop, OvertakenCommand, PossibleWrite, SubscriberSilence,
 };
+use super::wire_log::WireLog;
 use crate::scenario::{Action, ClientGroup, HostSelector, Plan};
 use rebound_client::{self as client, ClientId, ConnSlot, PendingCommandInfo, Workload};
 use rebound_engine::{Duration, Time};
@@ -195,20 +195,6 @@ pub trait RecordedClients: Debug + Send + Sync {
         Vec::new()
     }
 
-    /// Returns the redirects whose reasons the state on the wire shows, in the order of their commands.
-    fn explained_redirects(&self) -> Vec<ExplainedRedirect> {
-        Vec::new()
-    }
-
-    /// Returns the first of those that a client's command got.
-    fn first_explained_redirect(
-        &self,
-        _client: ClientId,
-        _command: u32,
-    ) -> Option<ExplainedRedirect> {
-        None
-    }
-
     /// Returns the slot maps that a client's process has received, in order. Each answers for the
     /// slot of the client's last request `until` a time in the shard that first had this primary.
     fn slot_maps(&self, _client: ClientId, _shard: NodeId, _until: Time) -> Vec<SlotMapAnswer> {
@@ -230,9 +216,9 @@ pub trait RecordedClients: Debug + Send + Sync {
         Vec::new()
     }
 
-    /// Returns all error replies, in the order of their arrival.
-    fn error_replies(&self) -> Vec<ErrorReply> {
-        Vec::new()
+    /// Returns the traffic of a client's process, or of all clients. `command` is its subject.
+    fn wire_log(&self, _client: Option<ClientId>, _command: Option<u32>) -> WireLog {
+        WireLog::default()
     }
 
     /// Returns the last request of a client's command.

@@ -48,12 +48,14 @@ mod resolve;
 mod schema;
 mod server_expectation;
 mod shards;
+mod stated_rule;
 pub mod steps;
 mod string_or_object;
 mod syntax;
 mod unknowns;
 mod validation_status;
 pub mod wire_evidence;
+pub mod wire_log;
 mod zones;
 
 pub use access::{AccessSettings, AclLogin, RESERVED_NAME_PREFIX};

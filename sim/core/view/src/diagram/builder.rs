@@ -460,7 +460,7 @@ impl Sink for DiagramBuilder {
             number,
             between_nodes,
         );
-        let detail = labels::describe_message(self.run.names().shortened(), sending.message);
+        let detail = labels::describe_message(&self.run, sending.message);
         let of = client.map(|client| DiagramEntryClient { client, number });
         let hops_before = attempt.map_or(u32::MAX, |(_, hops_before)| hops_before);
 
@@ -482,6 +482,7 @@ impl Sink for DiagramBuilder {
     }
 
     fn annotate(&mut self, _: Time, _: HostId, annotation: &Annotation) {
+        self.run.error_texts.observe(annotation);
         if let Annotation::PacketLost(loss) = annotation {
             self.add_loss(loss);
         }
@@ -773,10 +774,10 @@ impl DiagramBuilder {
                 (StoryKind::Gate, of, NoteStyle::Held, label)
             }
             ServerEvent::Gate { .. }
-            | ServerEvent::Released { commands: 0 }
+            | ServerEvent::Released { commands: 0, .. }
             | ServerEvent::Published { .. }
             | ServerEvent::Resync { .. } => return,
-            ServerEvent::Released { commands } => {
+            ServerEvent::Released { commands, .. } => {
                 let held = format::count(u64::from(commands), "held command");
                 let label = format!("runs {held}");
                 (StoryKind::Node, None, NoteStyle::Held, label)

@@ -3,6 +3,7 @@
 use super::kinds::is_reconfiguration;
 use super::{Arrow, ArrowStyle, NoteStyle};
 use crate::format::{self, Describe};
+use crate::run::RunState;
 use rebound_engine::Duration;
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::client::CommandOutcome;
@@ -126,10 +127,11 @@ fn reply_label(names: DisplayNames<'_>, reply: Reply) -> (String, ArrowStyle) {
 }
 
 /// Describes a message without a length limit.
-pub(super) fn describe_message(names: DisplayNames<'_>, message: Message) -> String {
+pub(super) fn describe_message(run: &RunState, message: Message) -> String {
+    let names = run.names().shortened();
     match message {
         Message::Request(request) => request.command.describe(names),
-        Message::Reply { reply, .. } => reply.describe(names),
+        Message::Reply { reply, .. } => reply.quote(names, &run.error_texts),
         Message::Stream(entry) => stream_op_label(entry.op).to_owned(),
         Message::Bytes { len, .. } => format!("{len} bytes"),
         Message::Snapshot(_) => "a snapshot".to_owned(),

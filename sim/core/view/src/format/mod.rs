@@ -72,6 +72,9 @@ fn format_epoch(epoch: Option<Epoch>) -> String {
 impl Describe for Reply {
     fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         let names = text.names;
+        if let Some(own) = text.errors.get(self) {
+            return append!(text, own);
+        }
         match self {
             Reply::Ok => append!(text, "+OK"),
             Reply::Pong => append!(text, "+PONG"),
@@ -298,7 +301,7 @@ impl Describe for CommandOutcome {
     fn append_to(self, text: &mut DescriptionBuffer<'_>) {
         match self {
             CommandOutcome::Served => append!(text, "is served"),
-            CommandOutcome::Error(kind) => append!(text, "fails: ", kind.text()),
+            CommandOutcome::Error(kind) => append!(text, "fails: ", Reply::Error(kind)),
             // The wire does not show what a real library tells its caller.
             CommandOutcome::Redirect if text.names.visit().is_some() => {
                 append!(text, "ends with the redirect: no resend is recognized")

@@ -1,12 +1,14 @@
 //! Allocation-free text building. A trace has millions of lines, and `format!` takes longer for a
 //! line than the model takes for its event.
 
+use rebound_diagnosis::events::ErrorTexts;
 use rebound_engine::Duration;
 use rebound_sim::scenario::{DisplayNames, QuotedName};
 
 /// An output buffer, with the names needed to describe hosts.
 pub(crate) struct DescriptionBuffer<'a> {
     pub names: DisplayNames<'a>,
+    pub errors: &'a ErrorTexts,
     pub buffer: &'a mut String,
 }
 
@@ -17,9 +19,18 @@ pub(crate) trait Describe: Sized {
 
     /// Returns the description as a new string.
     fn describe(self, names: DisplayNames<'_>) -> String {
+        self.quote(names, &ErrorTexts::default())
+    }
+
+    /// Like [`describe`](Self::describe), with the servers' own words for an error.
+    fn quote(self, names: DisplayNames<'_>, errors: &ErrorTexts) -> String {
         let mut words = String::new();
         let buffer = &mut words;
-        self.append_to(&mut DescriptionBuffer { names, buffer });
+        self.append_to(&mut DescriptionBuffer {
+            names,
+            errors,
+            buffer,
+        });
         words
     }
 }

@@ -14,6 +14,7 @@ mod tests;
 pub use client::TrackedClientState;
 pub use cluster::ClusterStateReport;
 pub use command::{Hop, TrackedCommand};
+use rebound_diagnosis::events::ErrorTexts;
 use rebound_diagnosis::state::DeploymentState;
 pub use rebound_diagnosis::state::{ReplicationRoleState, TrackedNodeState};
 pub use state::{
@@ -55,6 +56,7 @@ pub struct RunState {
     deployment: DeploymentState,
     clients: Vec<TrackedClientState>,
     pub(crate) network: TrackedNetworkState,
+    pub(crate) error_texts: ErrorTexts,
     changed: Vec<ChangedHost>,
     pub(crate) links: LinksToEarlierRecords,
 }
@@ -112,6 +114,7 @@ impl RunState {
                 .collect(),
 
             network: TrackedNetworkState::default(),
+            error_texts: ErrorTexts::default(),
             changed: Vec::new(),
             links: LinksToEarlierRecords::default(),
         }

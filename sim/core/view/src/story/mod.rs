@@ -404,7 +404,8 @@ fn filter_key(names: DisplayNames<'_>, event: &Event) -> EventFilterKey {
         Event::Net(TcpEvent::Delivered {
             from, to, message, ..
         }) => {
-            let kind = if is_node(from) && is_node(to) && is_handshake(message) {
+            let is_forwarded = message.number().is_some();
+            let kind = if is_node(from) && is_node(to) && is_handshake(message) && !is_forwarded {
                 StoryKind::Handshake
             } else {
                 StoryKind::Message
@@ -536,5 +537,13 @@ fn write_line(
     };
     let buffer = &mut line.words;
     buffer.clear();
-    writer.append_to(record, &mut DescriptionBuffer { names, buffer });
+    let errors = &run.error_texts;
+    writer.append_to(
+        record,
+        &mut DescriptionBuffer {
+            names,
+            errors,
+            buffer,
+        },
+    );
 }

@@ -281,7 +281,16 @@ impl EventSentenceWriter<'_> {
             }
             GateVerdict::Rejected(gate, error) => {
                 append!(text, " and rejects it with ");
-                append!(text, error.text(), ", because ", why_rejected(gate, error));
+                // The text that a real client gets is known only when its reply arrives.
+                if self.names.visit().is_some() {
+                    append!(text, "-", error.code());
+                } else {
+                    append!(text, Reply::Error(error));
+                }
+                append!(text, ", because ", why_rejected(gate, error));
+            }
+            GateVerdict::Forwarded { to, .. } => {
+                append!(text, " and forwards it to ", to, ", because ", RULE_SAYS_SO);
             }
         }
         append!(text, " (", name, " is ", is, ")");
@@ -360,6 +369,8 @@ fn operator_command(plan: &Plan, node: NodeId, kind: CommandKind) -> Option<Comm
     found
 }
 
+const RULE_SAYS_SO: &str = "the stated rule says so";
+
 fn pause_comes_after(gate: Gate, version: &Behaviour) -> bool {
     let place = |wanted| version.gates.iter().position(|gate| *gate == wanted);
     place(Gate::ClientPause) > place(gate)
@@ -382,6 +393,10 @@ fn append_redirect_reason(
             return append!(text, "the connection has not sent READONLY");
         }
         return append!(text, "its slot table says so");
+    }
+
+    if gate == Gate::StatedRule {
+        return append!(text, RULE_SAYS_SO);
     }
 
     append!(text, "the client sent CLIENT CAPA redirect");
@@ -411,6 +426,7 @@ fn why_postponed(gate: Gate, status: ReplicationStatus, node: &TrackedNodeState)
                 "writes are paused for the failover"
             }
         },
+        Gate::StatedRule => RULE_SAYS_SO,
         Gate::Authentication
         | Gate::NoMulti
         | Gate::MinReplicas
@@ -435,6 +451,7 @@ fn why_rejected(gate: Gate, error: ErrorKind) -> &'static str {
         Gate::StaleData => "the link to the primary is not up and stale data is not served",
         Gate::Loading => "a snapshot is being loaded",
         Gate::ClientPause => error.code(),
+        Gate::StatedRule => RULE_SAYS_SO,
         Gate::ClusterRedirect => cluster::why_rejected(error),
     }
 }

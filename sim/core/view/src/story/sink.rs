@@ -83,6 +83,7 @@ impl<L: StoryLineOutput> Sink for NarratingSink<L> {
     }
 
     fn annotate(&mut self, _: Time, _: HostId, annotation: &Annotation) {
+        self.run.error_texts.observe(annotation);
         if let Annotation::PacketLost(loss) = annotation {
             self.run.network.on_loss(loss);
             let emit = emit_to(&mut self.output);

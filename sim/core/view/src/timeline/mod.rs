@@ -136,9 +136,11 @@ impl TimelineBuilder {
                     to: self.lane_of(sending.to),
                     class,
                     lost,
-                    text: self
-                        .texts
-                        .intern(&sending.message.describe(self.run.names())),
+                    text: self.texts.intern(
+                        &sending
+                            .message
+                            .quote(self.run.names(), &self.run.error_texts),
+                    ),
                 }
             })
             .collect();
@@ -494,6 +496,7 @@ impl Sink for TimelineBuilder {
     }
 
     fn annotate(&mut self, _: Time, _: HostId, annotation: &Annotation) {
+        self.run.error_texts.observe(annotation);
         if let Annotation::PacketLost(loss) = annotation {
             self.add_loss(loss);
         }

@@ -19,7 +19,7 @@ pub(super) fn steps(scenario: &Value) -> Vec<String> {
     });
     let steps = sequences.into_iter().flat_map(|(_, sequence)| sequence);
     steps
-        .map(|step| describe_step(&with_rounded_times(step)))
+        .map(|step| describe_step(&with_rounded_times(step), &Value::Null))
         .collect()
 }
 

@@ -82,14 +82,12 @@ fn quote_request(request: RunRequest<'_>) -> String {
     shorten(request.text().unwrap_or("…"))
 }
 
-/// Quotes a reply without the type of its first value.
 fn quote_reply(reply: &str) -> String {
     if reply.is_empty() {
         return "no reply".to_owned();
     }
 
-    let text = reply.strip_prefix(['+', '-', ':']).unwrap_or(reply);
-    format!("`{}`", shorten(text))
+    format!("`{}`", shorten(reply))
 }
 
 /// Returns a noun phrase, such as "port 7002".

@@ -198,7 +198,7 @@ fn the_first_difference_is_reported_but_later_ones_are_held_back_first() {
 
     assert_eq!(suspected(&failing, &[&passing, &passing]), [1, 0]);
     let words = reported(&failing, &[&passing, &passing]).unwrap();
-    assert!(words.starts_with("`SET k v` got `READONLY`"), "{words}");
+    assert!(words.starts_with("`SET k v` got `-READONLY`"), "{words}");
 }
 
 #[test]
@@ -234,7 +234,14 @@ fn an_error_is_reported_before_an_earlier_difference() {
     let failing = ["SHARDS -> some", "GET k -> -CLUSTERDOWN"];
 
     let words = reported(&failing, &[&passing, &passing]).unwrap();
-    assert!(words.starts_with("`GET k` got `CLUSTERDOWN`"), "{words}");
+    assert!(words.starts_with("`GET k` got `-CLUSTERDOWN`"), "{words}");
+}
+
+#[test]
+fn a_negative_value_keeps_its_sign() {
+    let passing = ["GET stock -> 6"];
+    let words = reported(&["GET stock -> -1"], &[&passing, &passing]).unwrap();
+    assert!(words.starts_with("`GET stock` got `-1`"), "{words}");
 }
 
 #[test]

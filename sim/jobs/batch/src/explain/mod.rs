@@ -5,6 +5,7 @@
 //! explain them.
 
 pub mod caveats;
+mod exchanges;
 mod report;
 pub(crate) mod steps;
 
@@ -20,10 +21,12 @@ use rebound_sim::results::{ReadOrWrite, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{ClientOutage, Record, Sink, TraceLevel};
 
+pub use exchanges::exchange_of;
+pub use rebound_diagnosis::exchange::{ExchangeSequel, ServerRecovery, WireExchange};
 pub use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage, OutagePhase, OutagePhaseCause};
 pub use rebound_diagnosis::report::{FindingOrigin, GoverningSetting, MeasuredPeriod};
-pub use report::NecessaryStep;
 pub use report::{ExplainedRunReport, RequiredSteps, RunExplanation};
+pub use report::{FindingExchange, NecessaryStep};
 
 use crate::error::Error;
 use crate::run_spec::RunSpec;
@@ -211,7 +214,7 @@ impl RunExplanation {
         Ok(explanation)
     }
 
-    /// Like [`new`](Self::new), with only the outages and origins, which need one further run.
+    /// Like [`new`](Self::new), without the steps, which need several further runs.
     ///
     /// # Errors
     /// If that run fails, or differs from `report`.
@@ -220,7 +223,10 @@ impl RunExplanation {
         report: &RunReport,
         worst: &WorstOutages<'_>,
     ) -> Result<RunExplanation, Error> {
-        let mut explanation = RunExplanation::default();
+        let mut explanation = RunExplanation {
+            exchanges: exchanges::of_run(case, report)?,
+            ..RunExplanation::default()
+        };
         if worst.needs_second_run(report) {
             let recorder = worst.repeat(case, report)?;
             let outages = worst.split(case, &recorder);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rebound_diagnosis::exchange::WireExchange;
 use rebound_diagnosis::report::{ExplainedOutage, FindingOrigin};
 use rebound_sim::results::{CheckId, Finding, RunReport};
 use schemars::JsonSchema;
@@ -34,6 +35,9 @@ pub struct RunExplanation {
     /// The origins of the findings about states of the servers, where the run shows them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub origins: Vec<FindingOrigin>,
+    /// The traffic behind the worst finding of each cause, if that is a bounce or a real client's.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exchanges: Vec<FindingExchange>,
     /// The commands that `errors` counts under `REDIRECT`, by the error code of their last redirect.
     /// Only a run of a cluster has it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -51,10 +55,26 @@ impl RunExplanation {
         all.find(|required| required.check == finding.check && required.cause == finding.cause)
     }
 
+    /// Returns the exchange of a finding of `report`, if it has one.
+    pub fn exchange_of(&self, finding: &Finding, report: &RunReport) -> Option<&WireExchange> {
+        let mut all = self.exchanges.iter();
+        let found = all.find(|found| report.findings.get(found.finding) == Some(finding))?;
+        Some(&found.exchange)
+    }
+
     /// Returns the origin of a finding of `report`, if it is known.
     pub fn origin_of(&self, finding: &Finding, report: &RunReport) -> Option<&FindingOrigin> {
         (self.origins.iter()).find(|origin| report.findings.get(origin.finding) == Some(finding))
     }
+}
+
+/// The exchange that shows one finding.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FindingExchange {
+    /// The index in `findings`.
+    pub finding: usize,
+    pub exchange: WireExchange,
 }
 
 /// The timeline steps that are enough for a kind of finding with the run's seed. The others

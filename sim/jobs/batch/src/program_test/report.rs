@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use rebound_diagnosis::exchange::WireExchange;
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_recipes::RecipeExcerpt;
 use rebound_sim::results::{Cause, CheckId, ClientTraffic, RunHarm, UnjudgedRepeat, Verdict};
@@ -13,7 +14,6 @@ use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::growth::RowHarmChange;
 use rebound_trial::judge::{ReasonKind, TrialResult};
-use rebound_trial::late_errors::LateErrors;
 use rebound_trial::output::{NewMessage, is_same_assertion};
 use rebound_trial::platform::PlatformReport;
 use schemars::JsonSchema;
@@ -268,8 +268,8 @@ pub struct FailoverResult {
 }
 
 /// The facts that explain the findings of a run.
+// Unknown fields are ignored, because the results of releases up to `905181a` have `late_errors`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
 pub struct TestDiagnosis {
     /// The outages for which the program is most to blame, with their phases.
     pub outages: Vec<ExplainedOutage>,
@@ -277,16 +277,16 @@ pub struct TestDiagnosis {
     pub followed_ns: Option<u64>,
     /// The program's output and failed children.
     pub execution: Option<ProgramExecution>,
+    /// The traffic at which it stopped making progress.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exchange: Option<WireExchange>,
     /// The counts of its traffic.
     pub traffic: Option<ClientTraffic>,
     /// The index in `outages` of the one in which the program got its error or exited. Missing for
     /// any other finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub causing_outage: Option<usize>,
-    /// The first groups of the error replies that continued after the servers had recovered.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub late_errors: Vec<LateErrors>,
-    /// Sentences about the settings that new connections lacked, and the reasons for redirects.
+    /// Sentences about the settings that its connections lacked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub wire: Vec<String>,
     /// The findings against the servers in the same run, each after the name of its check.

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use rebound_diagnosis::exchange::{ExchangeFocus, WireExchange};
 use rebound_engine::{Duration, Time};
 use rebound_sim::observed::ObservedRun;
 use rebound_sim::results::{CheckId, FindingDetail, Owner, RunHarm, UnjudgedRepeat};
@@ -34,9 +35,6 @@ use rebound_advice::programs::{ClientProfile, program_remedies};
 
 /// The most outages that a finding stores.
 const MAX_OUTAGES: usize = 4;
-
-/// The most groups of error replies that a finding stores.
-const MAX_LATE_ERRORS: usize = 20;
 
 /// The most new messages that a result stores.
 const MAX_MESSAGES: usize = 5;
@@ -116,9 +114,6 @@ fn diagnose(run: &TrialRun, reason: &TrialReason, followed_for: Option<Duration>
     });
     outages.truncate(MAX_OUTAGES);
 
-    let mut late_errors = run.late_errors();
-    late_errors.truncate(MAX_LATE_ERRORS);
-
     // A finding of the servers needs no quotation of itself.
     let is_of_servers = reason
         .fact()
@@ -129,13 +124,18 @@ fn diagnose(run: &TrialRun, reason: &TrialReason, followed_for: Option<Duration>
         run.server_findings()
     };
 
+    let focus = match reason.fact() {
+        Some(fact) => ExchangeFocus::of_finding(&fact.finding),
+        None => ExchangeFocus::at(run.began_at()),
+    };
+
     TestDiagnosis {
+        exchange: WireExchange::of_real_client(&run.plan, focus),
         wire: run.wire_evidence(),
         server_findings,
         causing_outage: outages
             .iter()
             .position(|outage| reason.is_symptom_of(outage)),
-        late_errors,
         outages,
         followed_ns: followed_for.map(|time| time.0),
         execution: stored_execution(run),
@@ -601,7 +601,7 @@ impl Combination<'_> {
         }
 
         let remedies = if remark.result > TrialResult::Accepted {
-            program_remedies(run, self.failover.name(), reason, &profile)
+            program_remedies(run, reason, &profile)
         } else {
             Vec::new()
         };

@@ -3,7 +3,9 @@
 use itertools::Itertools;
 use rebound_engine::CompactSort;
 use rebound_sim::results::FindingSignature;
-use rebound_sim::scenario::{ActionKind, QuotedName, describe_connections, spell_out};
+use rebound_sim::scenario::{
+    ActionKind, AwaitedState, QuotedName, describe_connections, spell_out,
+};
 use rebound_view::describe_choice;
 use serde_json::{Value, json};
 
@@ -69,9 +71,11 @@ pub(super) fn minimised_scenario(
 }
 
 fn description(run: &ShrinkCandidate, same: &FindingSignature) -> String {
-    let steps = list(&run.scenario, "timeline").iter();
+    let timeline = list(&run.scenario, "timeline");
+    let previous = std::iter::once(&Value::Null).chain(timeline);
     // A description is part of the scenario, whose hash must not change.
-    let steps = steps.map(|step| step_clause(step, str::to_owned));
+    let steps = (timeline.iter().zip(previous))
+        .map(|(step, previous)| step_clause(step, previous, str::to_owned));
     let choices = run.choices.choices.iter();
     let choices = choices.map(|(name, answer)| describe_choice(name, *answer));
     let sentences = steps
@@ -86,9 +90,9 @@ fn to_sentence(clause: &str) -> String {
     format!("{}{}.", first.unwrap_or_default(), letters.as_str())
 }
 
-/// Describes a timeline step as a clause.
-pub(crate) fn describe_step(item: &Value) -> String {
-    step_clause(item, |name| QuotedName(name).to_string())
+/// Describes a timeline step as a clause. `previous` is the step before it, or null.
+pub(crate) fn describe_step(item: &Value, previous: &Value) -> String {
+    step_clause(item, previous, |name| QuotedName(name).to_string())
 }
 
 /// Returns a string without its quotes, and any other value as JSON.
@@ -99,16 +103,17 @@ pub(crate) fn plain_text(value: &Value) -> String {
 }
 
 /// Describes a timeline step: when it runs, then what it does. `spell` formats a host's name.
-fn step_clause(item: &Value, spell: fn(&str) -> String) -> String {
+fn step_clause(item: &Value, previous: &Value, spell: fn(&str) -> String) -> String {
     format!(
         "{}, {}",
-        timing_clause(item, spell),
+        timing_clause(item, previous, spell),
         action_clause(item, spell)
     )
 }
 
 /// Describes when a step runs: its time or trigger, its delay, and the state that it waits for.
-fn timing_clause(item: &Value, spell: fn(&str) -> String) -> String {
+fn timing_clause(item: &Value, previous: &Value, spell: fn(&str) -> String) -> String {
+    let awaits_previous = item["wait_for"]["is"] == AwaitedState::Accepted.name();
     let host = |value: &Value| spell(&plain_text(value));
     let when = match (item.get("at"), item.get("when").and_then(Value::as_object)) {
         (Some(at), _) => format!("at {}", plain_text(at)),
@@ -130,6 +135,10 @@ fn timing_clause(item: &Value, spell: fn(&str) -> String) -> String {
             });
             format!("when {node} {}", rest.collect::<Vec<_>>().join(" and "))
         }
+        (None, None) if awaits_previous && previous["do"].get("reshard").is_some() => {
+            "once the resharding has ended".to_owned()
+        }
+        (None, None) if awaits_previous => "once the previous step has succeeded".to_owned(),
         (None, None) if item["then"] == true => "once the previous step has run".to_owned(),
         (None, None) => "at the start".to_owned(),
     };
@@ -141,6 +150,7 @@ fn timing_clause(item: &Value, spell: fn(&str) -> String) -> String {
         .get("wait_for")
         .map_or(String::new(), |wait| match wait.get("node") {
             Some(node) => format!(" and {} is {}", host(node), plain_text(&wait["is"])),
+            None if awaits_previous => String::new(),
             None => " and the cluster is healthy".to_owned(),
         });
     format!("{when}{after}{wait}")

@@ -1,6 +1,7 @@
 //! The rows and remarks of a report on requested failovers.
 
 use itertools::Itertools;
+use rebound_diagnosis::exchange::{ExchangeFocus, WireExchange};
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_engine::Time;
 use rebound_scenario::results::CheckId;
@@ -11,7 +12,8 @@ use super::ControlledRun;
 use super::period::FailoverPeriod;
 use crate::figures::FailoverFigures;
 use crate::judge::{
-    RowJudgement, SessionProblem, TrialPolicy, TrialReason, TrialRemark, TrialResult, judge,
+    RowJudgement, SessionProblem, TrialJudgement, TrialPolicy, TrialReason, TrialRemark,
+    TrialResult, judge,
 };
 
 /// A source of remedies for one reason why the named failover does not pass.
@@ -88,6 +90,9 @@ pub struct RequestResult {
     pub figures: Option<FailoverFigures>,
     /// The outage in which a failed test ended, or else the longest, with its diagnosis.
     pub outage: Option<ExplainedOutage>,
+    /// The traffic at which the client stopped making progress, unless the failover passes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exchange: Option<WireExchange>,
     pub remarks: Vec<RequestRemark>,
     /// A phrase for each kind of harm.
     pub harms: Vec<String>,
@@ -122,6 +127,7 @@ impl ControlledRun<'_> {
                     result: remark.result,
                     figures: None,
                     outage: None,
+                    exchange: None,
                     remarks: vec![RequestRemark::new(&remark)],
                     harms: Vec::new(),
                     checks: Vec::new(),
@@ -175,11 +181,34 @@ impl FailoverPeriod<'_> {
             result: judgement.result(),
             figures: Some(facts.figures.clone()),
             outage,
+            exchange: self.exchange(&judgement),
             remarks,
             harms: row.harms(&facts.figures),
             checks: row.deciding_names().into_iter().map_into().collect(),
             remedies,
         }
+    }
+
+    fn exchange(&self, judgement: &TrialJudgement) -> Option<WireExchange> {
+        if judgement.result() <= TrialResult::Accepted {
+            return None;
+        }
+        let began_at = self.failover.began_at;
+        let focus = match judgement
+            .explained()
+            .find_map(|remark| remark.reason.fact())
+        {
+            Some(fact) => ExchangeFocus::of_finding(&fact.finding),
+            None => ExchangeFocus::at(began_at),
+        };
+
+        // The run has the traffic of all tests.
+        let plan = &self.session.run.plan;
+        let mut log = plan.visit.as_ref()?.wire_log(focus.client, focus.command);
+        log.disturbed_at = began_at;
+        log.ends_at = self.test.ended_at.unwrap_or(log.ends_at);
+        log.entries.retain(|entry| entry.at_ns <= log.ends_at.0);
+        WireExchange::of(plan, &log, focus)
     }
 
     fn describe_fault(&self) -> String {

@@ -59,23 +59,6 @@ pub struct NewMessage {
     pub harm: Option<MessageHarm>,
 }
 
-impl NewMessage {
-    /// Returns the text that all `count` occurrences have.
-    pub fn counted_text(&self) -> &str {
-        self.pattern.as_deref().unwrap_or(&self.text)
-    }
-
-    /// Returns the end of that text which corresponds to `new_part`.
-    pub fn counted_new_part(&self) -> String {
-        let Some(pattern) = &self.pattern else {
-            return self.new_part.clone();
-        };
-        let start = self.text.strip_suffix(&self.new_part).unwrap_or_default();
-        let skipped = variants::pieces(start).count();
-        variants::pieces(pattern).skip(skipped).collect()
-    }
-}
-
 /// The reason why a message is harm. A later one is more serious.
 #[derive(
     Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,

@@ -203,7 +203,7 @@ fn the_new_part_of_a_message_leaves_out_the_loggers_fields() {
 }
 
 #[test]
-fn a_count_belongs_to_the_text_that_is_quoted() {
+fn the_last_of_merged_messages_is_kept_whole() {
     let error = |name| format!("{name} failed: the connection to the database is closed");
     let mut lines = printed(&error("janitor"), 3..8);
     lines.extend(printed(&error("metrics"), 8..14));
@@ -212,19 +212,10 @@ fn a_count_belongs_to_the_text_that_is_quoted() {
     let messages = new_messages(&[], &lines, CRASH);
     let counts: Vec<_> = messages
         .iter()
-        .map(|message| (message.counted_text(), message.count))
+        .map(|message| (&*message.text, message.count))
         .collect();
-    assert_eq!(counts, [(&*error("*"), 11), (&*error("night shift"), 2)]);
-}
-
-#[test]
-fn a_value_that_varies_is_marked_in_the_new_part_too() {
-    let ordinary = printed("12:00:0# shop: saved", 0..3);
-    let lines = printed("12:00:0# shop: got MOVED # 10.0.0.2:6379, failed", 3..5);
-
-    let message = &new_messages(&ordinary, &lines, CRASH)[0];
     assert_eq!(
-        message.counted_new_part(),
-        "got MOVED * 10.0.0.2:6379, failed"
+        counts,
+        [(&*error("metrics"), 11), (&*error("night shift"), 2)]
     );
 }

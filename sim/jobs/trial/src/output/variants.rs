@@ -14,7 +14,7 @@ fn is_in_value(letter: char) -> bool {
 }
 
 /// Splits a text into values, each with the character that follows it.
-pub(super) fn pieces(text: &str) -> impl Iterator<Item = &str> {
+fn pieces(text: &str) -> impl Iterator<Item = &str> {
     text.split_inclusive(|letter| !is_in_value(letter))
 }
 

@@ -8,7 +8,7 @@ use super::relay::is_failure;
 use super::{DeliveredReply, RealClientBridge, RealClientIo, is_http};
 use crate::commands::event;
 use crate::observer::{is_usage_error, slot_map_command};
-use crate::resp::tokens::{RespToken, split_reply};
+use crate::resp::tokens::{RespToken, split_reply, summarize};
 use crate::resp::{RespFrame, RespVersion};
 
 /// A reply of more bytes closes its connection, like `client-output-buffer-limit`.
@@ -33,12 +33,14 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
     /// Delivers a published message, a Sentinel event, or the error that rejects a connection.
     pub(super) fn deliver_push(&mut self, conn: u32, reply: Reply) {
         if self.is_real {
-            self.deliver_relayed(conn);
-            return;
+            let frame = self.deliver_relayed(conn);
+            return self.observer.on_push(conn, &frame);
         }
         if let Reply::Error(error) = reply {
             // The model's text begins with `-`, which the encoder adds itself.
-            return self.send(conn, &RespFrame::Error(error.text()[1..].to_owned()));
+            let frame = RespFrame::Error(error.text()[1..].to_owned());
+            self.send(conn, &frame);
+            return self.observer.on_push(conn, &tokens_of(&frame));
         }
 
         let message = if let Reply::Published(message) = reply {
@@ -65,6 +67,9 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
 
         for frame in connection.mode.deliveries(&channel, &text) {
             self.send(conn, &frame);
+            if matches!(reply, Reply::Sentinel(_)) {
+                self.observer.on_push(conn, &tokens_of(&frame));
+            }
         }
     }
 
@@ -74,11 +79,11 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         let call = unanswered.pop_front().expect("each reply has a request");
         self.awaited_requests -= usize::from(self.is_awaited(call));
 
-        let summary = if self.is_real {
+        let (mut summary, nested) = if self.is_real {
             let frame = self.deliver_relayed(conn);
             self.observe_wait(call, frame.iter().filter_map(RespToken::to_integer));
-            let failure = frame.iter().find(|token| is_failure(token));
-            failure.unwrap_or(&frame[0]).summary()
+            let nested = frame[1..].iter().find(|token| is_failure(token));
+            (summarize(&frame), nested.map(RespToken::summary))
         } else {
             let frame = self.build_reply_frame(conn, call, reply);
             if frame.size() > MAX_REPLY_BYTES {
@@ -100,8 +105,15 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             for message in std::mem::take(postponed) {
                 self.send(conn, &message);
             }
-            nested_failure(&frame).unwrap_or(&frame).summary()
+            (
+                summary_of(&frame),
+                nested_failure(&frame).map(RespFrame::summary),
+            )
         };
+        if let Some(failure) = nested {
+            self.observer.nested_errors.insert(call);
+            summary = failure;
+        }
 
         self.observer.on_reply(call, reply, &summary);
         if !summary.starts_with('-') {
@@ -141,12 +153,9 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             return;
         };
 
-        let mut bytes = Vec::new();
-        frame.encode(RespVersion::Resp2, &mut bytes);
-        if let Some((tokens, _)) = split_reply(&bytes) {
-            self.observer
-                .on_slot_map(self.config, call, request.sent_at, command, &tokens);
-        }
+        let tokens = tokens_of(frame);
+        self.observer
+            .on_slot_map(self.config, call, request.sent_at, command, &tokens);
     }
 
     /// Builds the frame of a reply, and applies the change of mode that takes effect with it.
@@ -190,6 +199,26 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             }
             (None, other) => unreachable!("no real client's request is answered by {other:?}"),
         }
+    }
+}
+
+/// Returns the tokens of a reply of the model, or of the first of several.
+fn tokens_of(frame: &RespFrame) -> Vec<RespToken> {
+    let mut bytes = Vec::new();
+    frame.encode(RespVersion::Resp2, &mut bytes);
+    split_reply(&bytes).unwrap_or_default().0
+}
+
+/// Describes a reply of the model as that of a real server would be described.
+fn summary_of(frame: &RespFrame) -> String {
+    const MAX_ENCODED_BYTES: usize = 4096;
+
+    let is_array =
+        matches!(frame, RespFrame::Array(items) | RespFrame::Push(items) if !items.is_empty());
+    if is_array && frame.size() <= MAX_ENCODED_BYTES {
+        summarize(&tokens_of(frame))
+    } else {
+        frame.summary()
     }
 }
 

@@ -13,6 +13,7 @@ use super::session::SettingsChange;
 use super::{AttemptId, AttemptOutcome, TrafficObserver};
 use crate::commands::ServerKind;
 use crate::resp::Arg;
+use crate::resp::tokens::{RespToken, summarize};
 
 /// A real client's connection, or its attempt at one.
 #[derive(Debug)]
@@ -66,6 +67,14 @@ pub(crate) enum ConnectionCloseCause {
     Server,
     /// The end of the session, or of the connection's program.
     End,
+}
+
+/// An event on a connection other than a request and its reply.
+#[derive(Debug)]
+pub(crate) enum ConnectionMark {
+    Dial,
+    Push(String),
+    Close(ConnectionCloseCause),
 }
 
 /// A dial or a housekeeping request, such as `HELLO` or `PING`, that failed or was slow.
@@ -151,7 +160,24 @@ impl TrafficObserver {
             requests: 0,
             redirects: 0,
         });
-        self.note_output(self.connections.len() as u32 - 1);
+        let number = self.connections.len() as u32 - 1;
+        self.note_output(number);
+        self.mark(number, ConnectionMark::Dial);
+    }
+
+    fn mark(&mut self, number: u32, mark: ConnectionMark) {
+        self.marks
+            .push((self.texts.next_id(), self.now, number, mark));
+    }
+
+    /// Records a frame that answers no request, if it tells the client of a change.
+    pub(crate) fn on_push(&mut self, number: u32, frame: &[RespToken]) {
+        let is_news = |token: &RespToken| {
+            token.kind == b'-' || matches!(&*token.text, b"+switch-master" | b"sunsubscribe")
+        };
+        if frame.iter().any(is_news) {
+            self.mark(number, ConnectionMark::Push(summarize(frame)));
+        }
     }
 
     pub(crate) fn on_connect(&mut self, number: u32, outcome: Result<(), ConnectFailure>) {
@@ -207,6 +233,7 @@ impl TrafficObserver {
             self.on_connect(number, Err(ConnectFailure::TimedOut));
         }
         self.connections[number as usize].closed = Some((self.now, cause));
+        self.mark(number, ConnectionMark::Close(cause));
         let mut state = self.open.remove(&number).unwrap_or_default();
         let is_lost = cause == ConnectionCloseCause::Server;
         if is_lost {

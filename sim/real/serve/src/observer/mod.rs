@@ -23,7 +23,9 @@ mod texts;
 pub(crate) use admission::ObservedTls;
 pub(crate) use attempt::{AttemptId, AttemptOutcome, RequestAttempt};
 pub(crate) use caller::{CallerLog, InvalidCallLine, ReportedCall};
-pub(crate) use connection::{ConnectionCloseCause, ConnectionSetback, ObservedConnection};
+pub(crate) use connection::{
+    ConnectionCloseCause, ConnectionMark, ConnectionSetback, ObservedConnection,
+};
 pub(crate) use executions::{AttemptExecution, ExecutedReply, ReplyValueType};
 pub(crate) use key_writes::{KeyWrite, KeyWriteKind};
 pub(crate) use loops::RefusalStreak;
@@ -79,6 +81,10 @@ pub(crate) struct TrafficObserver {
     /// The attempts whose reply was late, each with the time from which the client waited in vain.
     pub delays: BTreeMap<AttemptId, Time>,
     pub setbacks: Vec<ConnectionSetback>,
+    /// In order, each after the ID of the next request, its time and its connection.
+    pub marks: Vec<(ExternalRequestId, Time, u32, ConnectionMark)>,
+    /// The requests whose reply was an array, of which `texts` has only the first failure.
+    pub nested_errors: BTreeSet<ExternalRequestId>,
     /// By connection.
     pub tls: BTreeMap<u32, ObservedTls>,
     /// True with `--tls names`.
@@ -99,8 +105,6 @@ pub(crate) struct TrafficObserver {
     pub loops: LoopDetector,
     /// The number of error replies other than redirects, by connection and code.
     pub error_replies: BTreeMap<(u32, String), u64>,
-    /// Each request that got an error or a redirect, with the time of that reply.
-    pub failed_requests: Vec<(ExternalRequestId, Time)>,
     /// For each plain `GET`, `SET`, `DEL` or `INCR` on the model, its key and the key's latest write.
     pub subjects: BTreeMap<AttemptId, (u32, Option<WriteId>)>,
     /// The index and the time of each exit of a program.

@@ -94,16 +94,13 @@ impl TrafficObserver {
     /// `text` is the summary of the reply, or of the first failure among the results of `EXEC`.
     pub(crate) fn on_reply(&mut self, request: ExternalRequestId, reply: Reply, text: &str) {
         let number = self.texts.connection_of(request);
-        self.texts.set_reply(request, text);
+        self.texts.set_reply(self.now, request, text);
         if let Some(map) = self.slot_maps.get_mut(&request) {
             map.received_at = self.now;
         }
         let code = text
             .strip_prefix('-')
             .and_then(|error| error.split(' ').next());
-        if code.is_some() {
-            self.failed_requests.push((request, self.now));
-        }
         let failure = self.count_failure(number, reply, code);
         self.end_wait(number, false);
 

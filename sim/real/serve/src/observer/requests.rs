@@ -112,8 +112,13 @@ impl TrafficObserver {
         if is_at_node {
             self.pubsub.on_request(request, attempt, self.now);
         }
-        self.texts
-            .push(number, attempt, args, request.keys.first().copied());
+        self.texts.push(
+            self.now,
+            number,
+            attempt,
+            args,
+            request.keys.first().copied(),
+        );
 
         let state = self.open.entry(number).or_default();
         state.transaction = if ends_attempt { None } else { attempt };

@@ -8,6 +8,7 @@ use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::ConnSlot;
 use rebound_sim::observed::UnjudgedRun;
 use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::wire_log::RecoveryKind;
 use rebound_sim::trace::{Annotation, Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{CommandKind, ExternalRequestId, GateVerdict, NodeId, Role, ServerEvent};
 
@@ -20,6 +21,8 @@ pub(crate) struct ServerHistory {
     deaths: BTreeSet<(NodeId, Time)>,
     /// In order of time.
     pub promotions: Vec<(Time, NodeId)>,
+    /// The promotions and the restarts, in order of time.
+    pub recoveries: Vec<(Time, NodeId, RecoveryKind)>,
     /// The time of the first fault, operator command or promotion.
     pub disturbed_at: Option<Time>,
     /// The program and the time of each lookup of a scenario's name that returned no address.
@@ -34,6 +37,19 @@ impl ServerHistory {
 
     pub(crate) fn was_primary(&self, node: NodeId, at: Time) -> bool {
         self.role_at(node, at) != Some(Role::Replica)
+    }
+
+    /// Returns the first time after `since` at which a matching node started as a primary or became one.
+    pub(crate) fn next_primary(
+        &self,
+        since: Time,
+        matches: impl Fn(NodeId) -> bool,
+    ) -> Option<(Time, NodeId)> {
+        let reports = self.roles.iter();
+        reports
+            .filter(|((node, at), role)| **role == Role::Primary && *at > since && matches(*node))
+            .map(|((node, at), _)| (*at, *node))
+            .min()
     }
 
     /// Returns the first time in a period at which a node's process died.
@@ -101,6 +117,7 @@ impl ServerEndReader<'_> {
             let was_replica = servers.role_at(node, at) == Some(Role::Replica);
             if was_replica && role == Role::Primary {
                 servers.promotions.push((at, node));
+                servers.recoveries.push((at, node, RecoveryKind::Promoted));
                 // A failover that the operator asks of a Sentinel has no other event on a node.
                 servers.disturbed_at.get_or_insert(at);
             }
@@ -125,6 +142,11 @@ impl Sink for ServerEndReader<'_> {
                     servers
                         .deaths
                         .extend(self.plan.node_at(from).map(|node| (node, record.at)));
+                } else if kind == FaultKind::Restart
+                    && let Some(node) = self.plan.node_at(from)
+                {
+                    let restart = (record.at, node, RecoveryKind::Restarted);
+                    servers.recoveries.push(restart);
                 }
             }
             (Event::Net(_) | Event::Client(..) | Event::Sentinel { .. }, _) => {}

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use rebound_engine::PackedRows;
+use rebound_engine::{PackedRows, Time};
 use rebound_sim::text::words_before_credentials;
 use rebound_sim::valkey::ExternalRequestId;
 
@@ -22,6 +22,8 @@ pub(crate) struct RequestTexts {
     /// By request: the offset of its reply's line, or `u32::MAX`.
     reply_offsets: Vec<u32>,
     reply_lines: String,
+    /// By request: the time at which it was sent, and that of its reply or [`Time::NEVER`].
+    times: Vec<(Time, Time)>,
     last_reply_offset: usize,
 }
 
@@ -32,6 +34,7 @@ impl RequestTexts {
 
     pub(super) fn push(
         &mut self,
+        now: Time,
         connection: u32,
         attempt: Option<AttemptId>,
         args: &[Arg],
@@ -42,6 +45,7 @@ impl RequestTexts {
         self.rows
             .push([connection.into(), attempt.into(), lines.len() as u64]);
         self.reply_offsets.push(u32::MAX);
+        self.times.push((now, Time::NEVER));
 
         let first_words = args.iter().take(SHOWN_WORDS).map(|arg| &**arg);
         let shown = words_before_credentials(first_words).unwrap_or(SHOWN_WORDS);
@@ -58,7 +62,8 @@ impl RequestTexts {
         lines.extend(["\n", &key.map(Arg::to_string).unwrap_or_default(), "\n"]);
     }
 
-    pub(super) fn set_reply(&mut self, request: ExternalRequestId, text: &str) {
+    pub(super) fn set_reply(&mut self, now: Time, request: ExternalRequestId, text: &str) {
+        self.times[request.0 as usize].1 = now;
         // Most replies repeat the one before them.
         if self.reply_lines[self.last_reply_offset..].strip_suffix('\n') != Some(text) {
             self.last_reply_offset = self.reply_lines.len();
@@ -66,6 +71,10 @@ impl RequestTexts {
         }
         self.reply_offsets[request.0 as usize] =
             self.last_reply_offset.try_into().unwrap_or(u32::MAX);
+    }
+
+    pub(crate) fn times(&self, request: ExternalRequestId) -> Option<(Time, Time)> {
+        self.times.get(request.0 as usize).copied()
     }
 
     pub(crate) fn connection_of(&self, request: ExternalRequestId) -> u32 {

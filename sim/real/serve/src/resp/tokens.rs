@@ -3,7 +3,9 @@
 //! A real client must get the server's own bytes, so a reply is split into tokens that can be put
 //! together again unchanged, and is never decoded into values.
 
+use itertools::{Itertools, chain};
 use rebound_host::resp::RawRespToken;
+use rebound_sim::text::words_before_credentials;
 
 use super::{Arg, RespFrame};
 
@@ -43,6 +45,29 @@ impl RespToken {
         }
         super::arg::parse_integer(&self.text)
     }
+}
+
+/// Returns a short description of a reply, given its first tokens. It quotes a short, flat array.
+pub(crate) fn summarize(reply: &[RespToken]) -> String {
+    const MAX_QUOTED: usize = 4;
+
+    let header = &reply[0];
+    let is_short_array =
+        b"*>".contains(&header.kind) && (1..=MAX_QUOTED).contains(&header.children);
+    let Some(elements) = reply.get(1..=header.children) else {
+        return header.summary();
+    };
+    if !is_short_array || elements.iter().any(|element| element.children > 0) {
+        return header.summary();
+    }
+
+    // The reply to `CONFIG GET` has a password after the name of its setting.
+    let words = elements.iter().map(|element| &*element.text);
+    let shown = words_before_credentials(chain!([&b"config"[..]], words));
+    let shown = shown.map_or(elements.len(), |count| count - 1);
+    let texts = elements[..shown].iter().map(RespToken::summary);
+    let cut = (shown < elements.len()).then(|| "…".to_owned());
+    format!("[{}]", texts.chain(cut).join(", "))
 }
 
 /// Splits the first whole reply off `bytes`. Returns its tokens and its length in bytes.

@@ -292,6 +292,15 @@ impl ClientCommands {
         self.facts.attempt(id).is_read && !self.unacknowledged.contains(&id)
     }
 
+    /// Returns the program and the process of each of a real client's connections.
+    pub(super) fn processes_of(&self, client: ClientId) -> BTreeSet<(Option<usize>, Option<u32>)> {
+        let owned = self.facts.connections.iter().zip(&self.clients.owners);
+        owned
+            .filter(|(_, owner)| self.client_id(**owner) == client)
+            .map(|(connection, _)| (connection.program, connection.process))
+            .collect()
+    }
+
     /// Returns the program of a real client.
     pub(super) fn program_of(&self, client: ClientId) -> Option<usize> {
         let programs = self.clients.by_program.iter().enumerate();

@@ -1,7 +1,7 @@
 //! An executed run of real clients with all conclusions about it, in the form that a plan holds.
 
 use std::any::Any;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::Time;
@@ -11,10 +11,11 @@ use rebound_sim::results::Owner;
 use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClients, RecordedClients};
 use rebound_sim::scenario::programs::busy_loop::BusyLoop;
 use rebound_sim::scenario::programs::requests::{DroppedJob, ProgramRequest};
-use rebound_sim::scenario::programs::wire_state::{ExplainedRedirect, LostSetting, SlotMapAnswer};
+use rebound_sim::scenario::programs::wire_state::{LostSetting, SlotMapAnswer};
 use rebound_sim::scenario::wire_evidence::{
-    ClientStall, ErrorReply, ObservedHop, OvertakenCommand, SubscriberSilence,
+    ClientStall, ObservedHop, OvertakenCommand, SubscriberSilence,
 };
+use rebound_sim::scenario::wire_log::WireLog;
 use rebound_sim::trace::ClientOutage;
 use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot, NodeId, WriteId};
 
@@ -22,13 +23,12 @@ use super::commands::ClientCommands;
 use super::duplicates::JudgedResends;
 use super::history::SessionOperationHistory;
 use super::resends::MAX_RESEND_DELAY;
-use super::routing::RoutingEvidence;
 use super::service::{ServiceFindings, refusals};
 use super::surviving_writes::SurvivingWrites;
 use super::unanswered::REPLY_TIME;
 use super::{
     coverage, dropped_jobs, lost_settings, messages, outages, overload, overtaken, redirects,
-    untouched,
+    slot_maps, untouched,
 };
 use crate::bridge::{ModelledRequestState, RealClientBridge, ReplayClientIo};
 use crate::commands::ServerKind;
@@ -112,6 +112,7 @@ impl JudgedRecording {
             |outage: &ClientOutage| !outage.has_ended || outage.until > outage.since + REPLY_TIME;
         if cut_short.is_none()
             && !service.outages.iter().any(is_long)
+            && service.stalls.iter().all(|stall| !stall.is_stand_in)
             && let Some(finding) = untouched::find(plan, &all)
         {
             unjudged.push(finding);
@@ -142,7 +143,7 @@ impl JudgedRecording {
             program_digest: None,
             cut_short,
             busy_loops,
-            lost_settings: lost_settings::find(&commands),
+            lost_settings: lost_settings::find(plan, &commands),
             stalls: service.stalls,
             overtaken,
             silences: missed.silences,
@@ -234,13 +235,7 @@ impl RecordedClients for JudgedRecording {
         let all = &self.commands;
         let facts = &all.facts;
         // A library may ask on a connection with another name, which counts as another client.
-        let processes: BTreeSet<_> = facts
-            .connections
-            .iter()
-            .zip(&all.clients.owners)
-            .filter(|(_, owner)| all.client_id(**owner) == client)
-            .map(|(connection, _)| (connection.program, connection.process))
-            .collect();
+        let processes = all.processes_of(client);
 
         let is_cluster = self.config.plan.cluster.is_some();
         let queries = facts.topology_queries.iter().filter(|(number, _)| {
@@ -265,29 +260,6 @@ impl RecordedClients for JudgedRecording {
             .collect()
     }
 
-    fn explained_redirects(&self) -> Vec<ExplainedRedirect> {
-        let all = &self.commands;
-        if all.facts.redirects.is_empty() {
-            return Vec::new();
-        }
-
-        let evidence = RoutingEvidence::new(&self.config.plan, all);
-        let commands = all.commands.iter();
-        commands
-            .flat_map(|command| evidence.explain(command))
-            .collect()
-    }
-
-    fn first_explained_redirect(
-        &self,
-        client: ClientId,
-        command: u32,
-    ) -> Option<ExplainedRedirect> {
-        let command = self.commands.numbered(client, command)?;
-        let evidence = RoutingEvidence::new(&self.config.plan, &self.commands);
-        evidence.explain(command).into_iter().next()
-    }
-
     fn slot_maps(&self, client: ClientId, shard: NodeId, until: Time) -> Vec<SlotMapAnswer> {
         let plan = &self.config.plan;
         let all = &self.commands;
@@ -301,7 +273,7 @@ impl RecordedClients for JudgedRecording {
                 && outages::shard_of(plan, attempt) == Some(shard)
         });
         match last {
-            Some(attempt) => RoutingEvidence::new(plan, all).answers_for(attempt),
+            Some(attempt) => slot_maps::answers_for(plan, &all.facts, attempt),
             None => Vec::new(),
         }
     }
@@ -310,19 +282,8 @@ impl RecordedClients for JudgedRecording {
         &self.lost_settings
     }
 
-    fn error_replies(&self) -> Vec<ErrorReply> {
-        let facts = &self.commands.facts;
-        let describe = |&(request, at): &(ExternalRequestId, Time)| {
-            let command = facts.texts.request(request)?.split(' ').next()?;
-            let error = facts.texts.reply(request)?.strip_prefix('-')?;
-            Some(ErrorReply {
-                at,
-                node: facts.connection(facts.texts.connection_of(request)).node,
-                command: command.to_ascii_uppercase(),
-                code: error.split(' ').next()?.to_owned(),
-            })
-        };
-        facts.failed_requests.iter().filter_map(describe).collect()
+    fn wire_log(&self, client: Option<ClientId>, command: Option<u32>) -> WireLog {
+        super::wire_log::of(&self.config.plan, &self.commands, client, command)
     }
 
     fn ignored_redirects(&self) -> Vec<ProgramRequest> {

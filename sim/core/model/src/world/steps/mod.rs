@@ -107,6 +107,8 @@ pub(super) struct TimelineStepTracker {
     roles: Vec<Option<Role>>,
     dead_sentinels: Vec<SentinelId>,
     error_replies: Vec<String>,
+    /// The latest error of a real server, without its dash.
+    pub(super) real_error: Option<String>,
     /// The steps that have sent commands to Sentinels, in order.
     sentinel_steps: Vec<(SentinelId, usize)>,
     /// The network faults that have met no connection so far, each as its step and its end.
@@ -129,6 +131,7 @@ impl TimelineStepTracker {
             roles: vec![None; plan.nodes.len()],
             dead_sentinels: Vec::new(),
             error_replies: Vec::new(),
+            real_error: None,
             sentinel_steps: Vec::new(),
             idle_faults: Vec::new(),
         }
@@ -153,6 +156,7 @@ impl TimelineStepTracker {
         self.roles.fill(None);
         self.dead_sentinels.clear();
         self.error_replies.clear();
+        self.real_error = None;
         self.sentinel_steps.clear();
         self.idle_faults.clear();
     }
@@ -392,7 +396,16 @@ impl TimelineStepTracker {
         let OperatorRequest { step, command, .. } = self.requests.remove(index);
         if is_error {
             self.operations.retain(|operation| operation.step != step);
-            let problem = TimelineStepProblem::Rejected(node, command, reply);
+            let mut problem = TimelineStepProblem::Rejected(node, command, reply);
+            if let Some(text) = self.real_error.take()
+                && !matches!(reply, Reply::Error(error) if error.text()[1..] == text)
+            {
+                problem = TimelineStepProblem::ErrorReply(
+                    InstanceId::Node(node),
+                    self.error_replies.len(),
+                );
+                self.error_replies.push(text);
+            }
             self.fail(step, StepOutcome::Rejected, problem);
         }
     }

@@ -1,9 +1,11 @@
 //! Translates the model's commands into RESP words, and RESP replies into the model's replies.
 
 use rebound_engine::Time;
-use rebound_sim::real::Context;
-use rebound_sim::scenario::Plan;
+use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::request::request;
+use rebound_sim::scenario::{Plan, escape};
+use rebound_sim::text::mask_secrets;
+use rebound_sim::trace::Annotation;
 use rebound_sim::valkey::{
     AddressBook, Command, CommandKind, ErrorKind, Gate, GateVerdict, MessageId, NodeId,
     RedirectKind, ReplOp, ReplicationStatus, Reply, Script, StoredValue, shard_channel,
@@ -139,15 +141,21 @@ pub(super) fn translate(
         return Some(Reply::Elements(context.elements.store(values)));
     }
 
-    answer(kind, reply, replication, address).ok().or_else(|| {
+    let translated = answer(kind, reply, replication, address).ok();
+    let Resp::Error(text) = reply else {
+        return translated;
+    };
+    let translated = translated.unwrap_or_else(|| {
         // Clients act on an error's code, whatever text a version gives it.
-        let Resp::Error(text) = reply else {
-            return None;
-        };
         let code = text.split(' ').next().filter(|code| *code != "ERR");
         let known = ErrorKind::ALL.iter().find(|kind| Some(kind.code()) == code);
-        Some(Reply::Error(known.copied().unwrap_or(ErrorKind::Other)))
-    })
+        Reply::Error(known.copied().unwrap_or(ErrorKind::Other))
+    });
+
+    let text = format!("-{}", escape(&mask_secrets(text)));
+    let annotation = Annotation::ErrorText(translated, text);
+    context.effects.push(Effect::Annotate(annotation));
+    Some(translated)
 }
 
 /// Returns whether the frame is the error that precedes the closing of a connection beyond

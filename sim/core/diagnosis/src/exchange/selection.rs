@@ -1,0 +1,212 @@
+//! The choice of the few entries that stand for an episode, and the count of their repetitions.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_scenario::scenario::wire_log::{ConnectionEvent, WireEntry, WireRequest};
+
+use super::episode::{Episode, has_subject, is_late};
+
+const MAX_ENTRIES: usize = 8;
+
+/// The most entries that are chosen only because they are failures. The others show the reaction.
+const MAX_FAILURES: usize = 4;
+
+const MAX_REQUESTS: usize = 6;
+
+/// The reason to quote an entry, the strongest first.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum EntryRank {
+    /// The first failure, or a part of the finding's command.
+    Subject,
+    Failure,
+    /// A resend, the opening of a connection for data, or the request before the first failure.
+    Reaction,
+    /// A request without a key, such as a query for the primary.
+    Query,
+    OtherDial,
+}
+
+/// The state in which an episode's entries are read.
+#[derive(Default)]
+struct EntryRanker<'a> {
+    /// The connections that have a request for a key after the first failure.
+    data_connections: BTreeSet<u32>,
+    /// The connections that have been dialled since then, and have had no such request yet.
+    opening: BTreeSet<u32>,
+    /// The connections whose last request has no reply.
+    waiting: BTreeSet<u32>,
+    /// The servers and the requests that have failed, and have not been served since.
+    failed: BTreeSet<&'a str>,
+}
+
+fn is_for_keys(entry: &WireEntry) -> bool {
+    entry.requests().iter().any(|request| request.has_key)
+}
+
+impl<'a> EntryRanker<'a> {
+    /// Returns `None` for an entry that is business as usual.
+    fn rank(&mut self, entry: &'a WireEntry, is_failure: bool) -> Option<EntryRank> {
+        let connection = entry.connection;
+        let requests = entry.requests();
+        let keyed = requests.iter().filter(|request| request.has_key);
+        let names = keyed
+            .map(|request| &*request.request)
+            .chain([&*entry.server]);
+
+        let mut is_reaction = self.opening.contains(&connection);
+        if is_for_keys(entry) {
+            self.opening.remove(&connection);
+        }
+        if requests.iter().any(|request| request.reply.is_none()) {
+            self.waiting.insert(connection);
+        }
+        if is_failure {
+            self.failed.extend(names);
+            return Some(EntryRank::Failure);
+        }
+
+        let mut otherwise = None;
+        match entry.event {
+            ConnectionEvent::Dial(_) => {
+                is_reaction = self.data_connections.contains(&connection);
+                if is_reaction {
+                    self.opening.insert(connection);
+                }
+                otherwise = Some(EntryRank::OtherDial);
+            }
+            ConnectionEvent::Requests { .. } if is_for_keys(entry) => {
+                for name in names {
+                    is_reaction |= self.failed.remove(name);
+                }
+            }
+            ConnectionEvent::Requests { .. } => {
+                let is_heartbeat = requests.iter().all(|request| request.is("ping"));
+                otherwise = (!is_heartbeat).then_some(EntryRank::Query);
+            }
+            ConnectionEvent::Push(_) | ConnectionEvent::Close(_) => {
+                is_reaction = self.waiting.contains(&connection);
+            }
+        }
+        if is_reaction {
+            Some(EntryRank::Reaction)
+        } else {
+            otherwise
+        }
+    }
+}
+
+/// Returns a text that two requests share if one can stand for both.
+fn likeness(request: &WireRequest) -> String {
+    let reply = request.reply.as_deref().unwrap_or("none");
+    let outcome = match request.error() {
+        // This leaves out the slot of a redirect, and keeps its target.
+        Some(error) => [error.split(' ').next(), error.rsplit(' ').next()],
+        None if request.has_key && request.is_served() => [None; 2],
+        None => [Some(reply), None],
+    };
+    let words = if request.has_key {
+        request.command()
+    } else {
+        &request.request
+    };
+    format!("{words} {outcome:?} {}", is_late(request))
+}
+
+/// Cuts a long pipeline down to the requests around its first failure.
+fn shortened(episode: &Episode<'_>, mut entry: WireEntry) -> WireEntry {
+    if let ConnectionEvent::Requests { quoted, unquoted } = &mut entry.event {
+        let is_telling = |one: &WireRequest| one.is_subject || episode.has_failed(one);
+        let first = quoted.iter().position(is_telling).unwrap_or(0);
+        let surplus = quoted.len().saturating_sub(MAX_REQUESTS);
+
+        quoted.drain(..first.saturating_sub(MAX_REQUESTS / 2).min(surplus));
+        quoted.truncate(MAX_REQUESTS);
+        *unquoted = surplus as u64;
+    }
+    entry
+}
+
+/// Returns the entries to quote, and the number of events that they leave out.
+pub(super) fn select(episode: &Episode<'_>, only_failures: bool) -> (Vec<WireEntry>, u64) {
+    let (earlier, later) = episode.log.entries.split_at(episode.first);
+    let mut chosen = fold(episode, later);
+
+    // The failures that went on for longest are the ones that the client did not overcome.
+    chosen.sort_by_key(|(rank, _, entry)| (*rank, Reverse(entry.last_at_ns)));
+    let failures = chosen
+        .iter_mut()
+        .filter(|(rank, ..)| *rank == EntryRank::Failure);
+    for (rank, ..) in failures.skip(MAX_FAILURES) {
+        *rank = EntryRank::Query;
+    }
+
+    let is_previous = |entry: &WireEntry| entry.connection == later[0].connection;
+    if !episode.is_closed
+        && episode.is_failure(&later[0])
+        && let Some(index) = earlier.iter().rposition(is_previous)
+        && is_for_keys(&earlier[index])
+    {
+        chosen.push((EntryRank::Reaction, index, earlier[index].clone()));
+    }
+
+    chosen.retain(|(rank, ..)| !only_failures || *rank <= EntryRank::Failure);
+    chosen.sort_by_key(|(rank, index, _)| (*rank, *index));
+    chosen.truncate(MAX_ENTRIES);
+    chosen.sort_by_key(|(_, index, _)| *index);
+
+    let first = chosen.first().map_or(0, |(_, index, _)| *index);
+    let until = chosen.iter().map(|(.., entry)| entry.last_at_ns).max();
+    let period = episode.log.entries[first..].iter();
+    let events = period
+        .take_while(|entry| Some(entry.at_ns) <= until)
+        .count();
+    let counted: u64 = chosen.iter().map(|(.., entry)| entry.times).sum();
+    let entries = chosen
+        .into_iter()
+        .map(|(.., entry)| shortened(episode, entry));
+    (entries.collect(), (events as u64).saturating_sub(counted))
+}
+
+/// Reads `entries` from the first failure until the client is served after the last one. Returns the
+/// first entry of each kind, after its rank and its index in the log.
+fn fold(episode: &Episode<'_>, entries: &[WireEntry]) -> Vec<(EntryRank, usize, WireEntry)> {
+    let with_keys = entries.iter().filter(|entry| is_for_keys(entry));
+    let mut ranker = EntryRanker {
+        data_connections: with_keys.map(|entry| entry.connection).collect(),
+        ..EntryRanker::default()
+    };
+    let mut kinds = BTreeMap::new();
+
+    for (index, entry) in (episode.first..).zip(entries) {
+        let is_failure = episode.is_failure(entry);
+        if index > episode.last && (episode.is_closed || is_failure) {
+            break;
+        }
+
+        let mut rank = ranker.rank(entry, is_failure);
+        if index == episode.first || has_subject(entry) {
+            rank = Some(EntryRank::Subject);
+        }
+        let Some(rank) = rank else { continue };
+
+        let is_served = is_for_keys(entry) && !is_failure;
+        let likeness = match entry.requests() {
+            [] => vec![format!("{:?}", entry.event)],
+            requests => requests.iter().map(likeness).collect(),
+        };
+        let (best, first_index, first) = kinds
+            .entry((&entry.server, likeness, is_served && has_subject(entry)))
+            .or_insert_with(|| (rank, index, entry.clone()));
+        *best = rank.min(*best);
+
+        if !is_served && index > *first_index {
+            first.times += 1;
+            first.last_at_ns = entry.at_ns;
+        }
+        if is_served && index > episode.last {
+            break;
+        }
+    }
+    kinds.into_values().collect()
+}
