@@ -68,3 +68,35 @@ fn a_real_server_owns_its_refusal_at_maxclients() {
     let arguments = format!("run {}", input("full"));
     assert_refused_at_maxclients(&Workspace::new().json(&arguments, &server("9.1.0")));
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_redirect_without_a_host_is_no_opinion_about_the_owner() {
+    let lab = crate::program::Lab::empty();
+    lab.write(
+        "s.yaml",
+        "name: s
+cluster: {}
+nodes: [{name: a}, {name: b, replica_of: a}]
+clients: [{name: app}]
+timeline: [{at: 1s, do: {command: {node: b, run: [CLUSTER FAILOVER]}}}]
+phases: {faults_until: 2s, load_until: 3s, settle_within: 1s}",
+    );
+    let program = r#"app=bash -c 'for call in {1..8}; do
+        for attempt in {1..4}; do
+            exec 3<>/dev/tcp/a/6379; echo "SET k $call" >&3; read reply <&3; exec 3>&-
+            [[ $reply = -MOVED* ]] || break
+        done
+        sleep 0.3
+    done'"#;
+
+    let server = server("9.1.0");
+    let setting = "cluster-preferred-endpoint-type=unknown-endpoint";
+    let options = ["--server", server.to_str().unwrap(), "--set", setting];
+    let (_, report) = lab.json(&[&["run", "s.yaml", "--program", program][..], &options].concat());
+
+    let causes = report["causes"]["bounce"].as_object().unwrap();
+    assert_eq!(causes.keys().collect::<Vec<_>>(), ["repeated-redirect"]);
+    let outages = report["outages"].to_string();
+    assert!(outages.contains("MOVED that led back to it"), "{outages}");
+}
