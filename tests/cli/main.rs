@@ -26,6 +26,7 @@ mod harm_tables;
 mod hints;
 mod histories;
 mod hostile;
+mod inferences;
 mod init;
 mod inputs;
 #[cfg(unix)]
@@ -62,6 +63,7 @@ mod since;
 mod skipped;
 mod snapshots;
 mod spellings;
+mod stated_rules;
 mod states;
 mod stories;
 mod summaries;
