@@ -16,9 +16,14 @@ SCOPES: dict[str, set[Mode]] = {
     "In a cluster, ": {"cluster"},
 }
 CLAUSE = re.compile(
-    r"(?P<names>`.+?`) is (?P<condition>.+?)(?: \(unless it has `(?P<unless>.+)`\))?"
+    r"(?P<names>`.+?`) is (?P<condition>.+?)(?: \(among servers without `(?P<unless>.+)`\))?"
 )
 FSYNC_POLICIES = ["no", "everysec", "always"]
+
+
+def limits(value: str) -> list[float]:
+    """Returns the numbers in a value. Zero means no limit."""
+    return [int(number) or float("inf") for number in re.findall(r"\d+", value)]
 
 
 class Rule(NamedTuple):
@@ -36,6 +41,7 @@ class Rule(NamedTuple):
             name, value = self.unless.split()
             if server[name] == value:
                 return False
+            servers = [other for other in servers if other[name] != value]
 
         own, values = server[self.name], [other[self.name] for other in servers]
         named = "".join(code_spans(self.condition))
@@ -51,7 +57,10 @@ class Rule(NamedTuple):
             case "weaker than another server's":
                 return own != max(values, key=FSYNC_POLICIES.index)
             case "a lower limit than another server's":
-                return own != max(values, key=lambda limit: int(limit) or float("inf"))
+                pairs = (zip(limits(own), limits(other), strict=True) for other in values)
+                return any(mine < theirs for pair in pairs for mine, theirs in pair)
+            case "missing a flag of another server's":
+                return any(set(other) - set(own) for other in values)
             case _:
                 raise ValueError(f"unknown rule: {self.condition}")
 

@@ -49,11 +49,23 @@ LINES = [
     "maxclients 40",
     "databases 4",
     "user app on >app ~* +@all",
+    "user app on >app ~* +@read",
+    "user app on >other ~* +@all",
+    "notify-keyspace-events E$",
+    "proto-max-bulk-len 1mb",
+    "rename-command STRLEN LENGTH",
+    "timeout 3",
+    "lazyfree-lazy-user-del no",
     "hz 20",
     'save ""',
     "repl-backlog-size 2mb",
 ]
-PARALLEL_CASES = 4
+# The line that the other node has instead, if it is not the default.
+COUNTERPARTS = {
+    "user app on >app ~* +@read": "user app on >app ~* +@all",
+    "user app on >other ~* +@all": "user app on >app ~* +@all",
+}
+PARALLEL_CASES = 6
 # Sentinel takes about 10 s to demote a primary that returns, and 10 s more after a split vote.
 PATIENCE_SECONDS = 45
 MEGABYTE = 1_000_000
@@ -91,12 +103,41 @@ def accepts_many_clients(node: PlainProcess) -> bool:
     return False
 
 
+def lets_app_write(node: PlainProcess, password: str) -> bool:
+    """Returns whether the user `app` logs in and writes."""
+    with node.connect() as connection:
+        connection.sendall(f"AUTH app {password}\r\nSET latest 2\r\nQUIT\r\n".encode())
+        return connection.makefile("rb").read() == b"+OK\r\n" * 3
+
+
+def publishes_events(node: PlainProcess) -> bool:
+    """Returns whether a subscriber learns of a write."""
+    with node.connect() as connection:
+        connection.sendall(b"AUTH secret\r\nSUBSCRIBE __keyevent@0__:set\r\n")
+        time.sleep(0.5)
+        accepts(node, "SET announced 1")
+        connection.sendall(b"QUIT\r\n")
+        return b"announced" in connection.makefile("rb").read()
+
+
+def keeps_idle_client(node: PlainProcess) -> bool:
+    """Returns whether a connection works after six idle seconds."""
+    with node.connect() as connection, suppress(OSError):
+        time.sleep(6)
+        connection.sendall(b"AUTH probe probe\r\n")
+        return bool(connection.recv(1))
+    return False
+
+
 def abilities(node: PlainProcess) -> set[str]:
     """Returns the things that an application can do with a primary."""
-    commands = ["SET latest 1", "SELECT 15", "AUTH app app"]
+    commands = ["SET latest 1", "SELECT 15", "AUTH app app", "STRLEN latest", "LENGTH latest"]
+    commands.append(f"SETRANGE large {2 * MEGABYTE} x")
     found = {command for command in commands if accepts(node, command)}
-    if accepts_many_clients(node):
-        found.add("100 clients")
+    found |= {f"writes with {word}" for word in ("app", "other") if lets_app_write(node, word)}
+    for probe in (publishes_events, keeps_idle_client, accepts_many_clients):
+        if probe(node):
+            found.add(probe.__name__)
     return found
 
 
@@ -176,7 +217,9 @@ def check(rebound: Path, server: Path, line: str, changed: str) -> tuple[str, bo
         folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
         names = ["node-0", "node-1", "sentinel-0", "sentinel-1", "sentinel-2"]
         processes = [PlainProcess(server, folder / name, cleanup) for name in names]
-        files = start_with_sentinels(HEALTHY | {changed: [line]}, processes)
+        others = [COUNTERPARTS[line]] if line in COUNTERPARTS else []
+        case = HEALTHY | {"node-0": others, "node-1": others} | {changed: [line]}
+        files = start_with_sentinels(case, processes)
 
         harm = None
         try:

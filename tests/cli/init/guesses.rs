@@ -137,7 +137,7 @@ fn an_application_is_no_unknown_but_a_tool_is() {
             "front: {image: nginx, volumes: ['./tcp.conf:/etc/nginx/nginx.conf']}",
             true,
         ),
-        ("front: {image: envoyproxy/envoy}", true),
+        ("front: {image: envoyproxy/envoy, depends_on: [db]}", true),
         ("redis-setup: {image: example/tools}", true),
         (
             "fix: {image: example/tools, command: valkey-cli -h db failover}",

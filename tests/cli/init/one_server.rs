@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use rebound_sim::valkey::Config;
-use rebound_trial::fitness::SUCCESSOR_SETTINGS;
+use rebound_trial::fitness::{DifferenceVerdict, KnownSetting, UnfitValue};
 use serde_json::{Value, json};
 
 use self::Harms::{Both, Neither, Primary, Replica};
@@ -46,6 +46,22 @@ const WITH_SENTINEL: &[(&str, Harms)] = &[
     ("min-replicas-to-write 3", Both),
     ("replica-read-only no", Both),
     ("replica-serve-stale-data no", Both),
+    ("no-appendfsync-on-rewrite yes", Replica),
+    ("stop-writes-on-bgsave-error no", Primary),
+    ("maxmemory-clients 10%", Replica),
+    ("client-output-buffer-limit pubsub 1mb 1mb 60", Replica),
+    ("client-query-buffer-limit 2mb", Replica),
+    ("proto-max-bulk-len 1mb", Replica),
+    ("busy-reply-threshold 100", Replica),
+    ("tls-port 6380", Primary),
+    ("rename-command KEYS ''", Both),
+    ("notify-keyspace-events Ex", Primary),
+    ("extended-redis-compatibility yes", Both),
+    ("import-mode yes", Both),
+    ("locale-collate C", Both),
+    ("hash-seed other", Both),
+    ("replica-ignore-maxmemory no", Both),
+    ("cluster-databases 4", Neither),
     ("replica-priority 10", Neither),
     ("hz 20", Neither),
     ("repl-ping-replica-period 5", Neither),
@@ -58,7 +74,7 @@ const WITH_SENTINEL: &[(&str, Harms)] = &[
     ("client-output-buffer-limit replica 1gb 256mb 60", Neither),
     ("min-replicas-max-lag 5", Neither),
     ("dual-channel-replication-enabled yes", Neither),
-    ("timeout 300", Neither),
+    ("timeout 300", Replica),
     ("tcp-keepalive 60", Neither),
     ("shutdown-timeout 20", Neither),
     ("shutdown-on-sigterm nosave", Neither),
@@ -69,14 +85,26 @@ const IN_CLUSTER: &[(&str, Harms)] = &[
     ("cluster-replica-no-failover yes", Both),
     ("appendonly no", Both),
     ("maxmemory 100mb", Replica),
+    ("cluster-databases 4", Primary),
+    ("databases 4", Neither),
+    ("cluster-allow-pubsubshard-when-down no", Replica),
+    ("cluster-preferred-endpoint-type hostname", Both),
     ("cluster-node-timeout 2500", Neither),
     ("replica-priority 0", Neither),
     ("cluster-manual-failover-timeout 6000", Neither),
     ("cluster-replica-validity-factor 20", Neither),
     ("cluster-allow-replica-migration no", Neither),
     ("cluster-migration-barrier 2", Neither),
-    ("cluster-require-full-coverage no", Neither),
-    ("cluster-allow-reads-when-down yes", Neither),
+    ("cluster-require-full-coverage no", Primary),
+    ("cluster-allow-reads-when-down yes", Primary),
+];
+
+/// The changes that are harmful only if all servers have a further line.
+const WITH_SHARED_LINE: [(&str, &str); 4] = [
+    ("save ''", "appendonly no"),
+    ("tls-auth-clients no", "tls-port 6380"),
+    ("tls-auth-clients-user CN", "tls-port 6380"),
+    ("min-replicas-max-lag 0", "min-replicas-to-write 1"),
 ];
 
 /// The fields of the model's configuration that describe a machine, or that another line sets.
@@ -85,6 +113,17 @@ const WITHOUT_LINE: &str = "boot cluster-replica-no-failover-if-empty dataset-lo
 
 /// The lines of a terminal that a reader sees first.
 const FIRST_SCREEN: usize = 24;
+
+impl Harms {
+    fn includes(self, server: usize) -> bool {
+        match self {
+            Neither => false,
+            Primary => server == 0,
+            Replica => server > 0,
+            Both => true,
+        }
+    }
+}
 
 /// The files of a deployment. Those of the servers that take turns come first, the primary's in front.
 struct Deployment {
@@ -107,6 +146,17 @@ impl Deployment {
                 .into(),
             servers: 3,
         }
+    }
+
+    /// The same with a file for each of three Sentinels.
+    fn with_sentinels() -> Deployment {
+        let mut deployment = Deployment::with_sentinel();
+        for name in ["second.conf", "third.conf"] {
+            deployment
+                .files
+                .push((name.to_owned(), SENTINEL.to_owned()));
+        }
+        deployment
     }
 
     fn cluster() -> Deployment {
@@ -135,11 +185,19 @@ impl Deployment {
 
     /// Runs `drill` with a further line in the file at `index`. No real server is in `PATH`.
     fn drill(&self, index: usize, line: &str, options: &str) -> String {
+        let common = "--drill crash,quick-restart --clients 1 --seeds 1 --jobs 1 --no-advice";
+        self.run(index, line, &format!("drill {common} {options}"))
+    }
+
+    /// Returns the warnings of `init`, which simulates nothing. They include defects and unknowns.
+    fn warnings(&self, index: usize, line: &str) -> String {
+        let report = self.run(index, line, "init --drill crash --no-variations --json");
+        super::warnings(&serde_json::from_str(&report).unwrap())
+    }
+
+    fn run(&self, index: usize, line: &str, arguments: &str) -> String {
         let lab = Lab::empty();
-        let mut command = format!(
-            "PATH=${{PATH%%:*}} rebound drill --drill crash,quick-restart --clients 1 --seeds 1 \
-             --jobs 1 --no-advice {options}"
-        );
+        let mut command = format!("PATH=${{PATH%%:*}} rebound {arguments}");
         for (own, (name, text)) in self.files.iter().enumerate() {
             let added = if own == index { line } else { "" };
             lab.write(name, &format!("{text}{added}\n"));
@@ -157,15 +215,8 @@ impl Deployment {
         let step = few_or_all(few_or_more(changes.len(), 5), 1);
         for (line, harms) in changes.iter().step_by(step) {
             for index in 0..self.servers {
-                let is_harmful = match harms {
-                    Neither => false,
-                    Primary => index == 0,
-                    Replica => index > 0,
-                    Both => true,
-                };
-
                 let report = self.drill(index, line, "");
-                if !has_verdict(&report, setting_of(line), is_harmful) {
+                if !has_verdict(&report, setting_of(line), harms.includes(index)) {
                     wrong.push(format!("{line} in {}:\n{report}", self.files[index].0));
                 }
             }
@@ -193,16 +244,111 @@ fn has_verdict(report: &str, setting: &str, is_harmful: bool) -> bool {
 }
 
 #[test]
-fn every_simulated_or_listed_setting_is_changed() {
+fn every_simulated_setting_is_changed() {
     let changes = WITH_SENTINEL.iter().chain(IN_CLUSTER);
     let mut known: BTreeSet<&str> = changes.map(|(line, _)| setting_of(line)).collect();
     known.extend(WITHOUT_LINE.split_whitespace());
 
     let defaults = json!(Config::default());
     let simulated = defaults.as_object().unwrap().keys().map(String::as_str);
-    let listed = SUCCESSOR_SETTINGS.iter().map(|setting| setting.name);
-    for name in simulated.chain(listed) {
+    for name in simulated {
         assert!(known.contains(name), "add a change of {name}");
+    }
+}
+
+#[test]
+fn every_harmful_setting_is_a_defect_of_the_server_that_differs() {
+    let mut reported = BTreeSet::new();
+    for (deployment, changes) in [
+        (Deployment::with_sentinel(), WITH_SENTINEL),
+        (Deployment::cluster(), IN_CLUSTER),
+    ] {
+        for (line, harms) in changes {
+            if let Some(index) = [1, 0].into_iter().find(|index| harms.includes(*index)) {
+                let warnings = deployment.warnings(index, line);
+                assert!(warnings.contains(setting_of(line)), "{line}: {warnings}");
+                reported.insert(setting_of(line));
+            }
+        }
+    }
+
+    for (line, shared) in WITH_SHARED_LINE {
+        let mut deployment = Deployment::with_sentinel();
+        assert_eq!(deployment.warnings(1, line), "");
+        for (_, text) in &mut deployment.files[..deployment.servers] {
+            *text += &format!("{shared}\n");
+        }
+        assert!(
+            deployment.warnings(1, line).contains(setting_of(line)),
+            "{line}"
+        );
+        reported.insert(setting_of(line));
+    }
+
+    let name = "sentinel announce-hostnames";
+    let warnings = Deployment::with_sentinels().warnings(4, &format!("{name} yes"));
+    assert!(warnings.contains(name), "{warnings}");
+    reported.insert(name);
+
+    for setting in KnownSetting::all() {
+        // One server that is never promoted harms nobody.
+        if !matches!(setting.unfit(), None | Some(UnfitValue::Barred(_))) {
+            assert!(
+                reported.contains(setting.name),
+                "add a change of {}",
+                setting.name
+            );
+        }
+    }
+}
+
+/// Returns a line for each setting with one of these verdicts, with another value than its default.
+fn changes_with(verdicts: &[DifferenceVerdict]) -> Vec<String> {
+    let settings = KnownSetting::all().iter();
+    let settings = settings.filter(|setting| verdicts.contains(&setting.verdict));
+    let change = |setting: &KnownSetting| {
+        let is_per_primary = matches!(
+            setting.name,
+            "sentinel config-epoch" | "sentinel leader-epoch"
+        );
+        let value = match setting.default {
+            "yes" => "no",
+            "no" => "yes",
+            "strict" => "relaxed",
+            "ignore" => "panic",
+            _ if is_per_primary => "main 7",
+            _ => "7",
+        };
+        format!("{} {value}", setting.name.replace('*', "x"))
+    };
+    settings.map(change).collect()
+}
+
+#[test]
+fn no_harmless_setting_of_one_server_adds_a_risk_or_an_unknown() {
+    let changes = changes_with(&[DifferenceVerdict::Harmless, DifferenceVerdict::Individual]);
+    let (of_sentinel, of_server): (Vec<_>, Vec<_>) = changes
+        .into_iter()
+        .partition(|line| line.starts_with("sentinel "));
+    assert!(of_server.len() > 100 && !of_sentinel.is_empty());
+
+    let deployment = Deployment::with_sentinels();
+    for (index, lines) in [(0, &of_server), (1, &of_server), (4, &of_sentinel)] {
+        assert_eq!(deployment.warnings(index, &lines.join("\n")), "");
+    }
+    let report = deployment.drill(1, &of_server.join("\n"), "");
+    assert!(report.contains("found no risk"), "{report}");
+}
+
+#[test]
+fn each_undecided_setting_of_one_server_is_an_unknown() {
+    let changes = changes_with(&[DifferenceVerdict::Unknown]);
+    let warnings = Deployment::with_sentinel().warnings(1, &changes.join("\n"));
+
+    assert!(!changes.is_empty());
+    for line in &changes {
+        let unknown = format!("differ in `{}`", setting_of(line));
+        assert!(warnings.contains(&unknown), "{line}: {warnings}");
     }
 }
 

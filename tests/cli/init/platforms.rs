@@ -268,7 +268,7 @@ fn the_other_workloads_of_a_namespace_make_one_unknown() {
     let lab = lab();
     let workload = |index| {
         format!(
-            "---\n{{kind: Pod, metadata: {{name: web-{index}}}, spec: {{containers: [{{name: web, image: envoy}}]}}}}\n"
+            "---\n{{kind: Pod, metadata: {{name: web-{index}}}, spec: {{containers: [{{name: web, image: envoy, args: [db:6379]}}]}}}}\n"
         )
     };
     lab.write("others", &(0..30).map(workload).collect::<String>());

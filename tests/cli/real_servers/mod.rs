@@ -40,6 +40,7 @@ mod runs;
 mod safety;
 mod scripts;
 mod serve;
+mod settings;
 mod stored;
 mod threads;
 

@@ -35,6 +35,8 @@ pub enum DefectKind {
     SharedFiles,
     /// A primary saves nothing.
     NothingSaved,
+    /// A server runs with a value that its files and arguments lack, so a restart changes it.
+    UnsavedSetting,
     /// One process cannot log in to another, or lacks a command there.
     Access,
     /// A primary has no replica.
@@ -43,6 +45,8 @@ pub enum DefectKind {
     NoCandidate,
     /// The Sentinels or the primaries can never elect a successor.
     NoMajority,
+    /// A container's memory limit is too low for its server's `maxmemory`, or for its primary's data.
+    MemoryLimit,
     /// A Service stays with the first primary.
     PinnedService,
     /// A server's data outlasts a restart, but not `docker compose down`.

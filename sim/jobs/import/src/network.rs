@@ -40,6 +40,34 @@ impl NetworkSettings {
             .filter(|directive| !directive.value().is_empty())
     }
 
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+
+    /// Returns whether the process binds or announces `host`, other than a loopback address.
+    pub(crate) fn has_address(&self, host: &str) -> bool {
+        let settings = ["bind", "replica-announce-ip", "sentinel announce-ip"];
+        let lines = settings.iter().filter_map(|name| self.get(name));
+        let addresses = lines.map(ConfigDirective::value).join(" ");
+        let mut addresses = addresses.split(' ').map(|own| own.trim_start_matches('-'));
+        !is_loopback(host) && addresses.any(|own| own.eq_ignore_ascii_case(host))
+    }
+
+    pub(crate) fn is_from_reply(&self, name: &str) -> bool {
+        let directive = self.0.get(&setting_name(name));
+        directive.is_some_and(|directive| directive.source.is_none())
+    }
+
+    /// Returns whether `bind` has only particular IP addresses, and `host` is not among them.
+    pub(crate) fn binds_only_others(&self, host: &str) -> bool {
+        let is_other = |entry: &str| {
+            let address = entry.trim_start_matches('-').parse::<IpAddr>();
+            address.is_ok_and(|own| !own.is_unspecified() && Ok(own) != host.parse())
+        };
+        self.get("bind")
+            .is_some_and(|line| line.value().split_whitespace().all(is_other))
+    }
+
     /// Returns whether `name`, which is off by default, is on. `None` stands for a placeholder.
     pub fn flag(&self, name: &str) -> Option<bool> {
         let value = self

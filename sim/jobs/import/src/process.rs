@@ -16,6 +16,8 @@ pub struct ProcessConfig {
     /// Whether the source is a server's reply, which does not show ACL users.
     pub is_reply: bool,
     pub directives: Vec<ConfigDirective>,
+    /// The directives of a server's next start, if the inputs show all of them. No reply changes these.
+    pub next_start: Option<Vec<ConfigDirective>>,
     pub container: Option<ContainerFacts>,
 }
 
@@ -62,6 +64,8 @@ pub struct ContainerFacts {
     /// The seconds from SIGTERM until SIGKILL.
     pub grace: u64,
     pub sigterm: SigtermReceiver,
+    /// The bytes at which the kernel kills a process of the container.
+    pub memory_limit: Option<u64>,
     pub restart: RestartPolicy,
     /// The placement that the manifest prescribes.
     pub placement: Option<HostPlacement>,

@@ -1,5 +1,6 @@
 //! The treatment of each input and setting, as the report of `init` lists it.
 
+use clap::ValueEnum;
 use schemars::JsonSchema;
 use serde::Serialize;
 use strum::{Display, VariantArray};
@@ -77,7 +78,7 @@ pub struct SettingImportReport {
 }
 
 /// The place from which a process takes a setting or its role when it starts.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema, Display)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema, Display, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum SettingSource {
     /// A file in which the process saves its changes. A file without a manifest is assumed to be one.
@@ -113,6 +114,9 @@ pub enum SettingTreatment {
     /// The model lacks it, and it has the value that real servers have anyway.
     #[strum(to_string = "server default")]
     Default,
+    /// No run uses it, but it is compared with the settings of the other processes.
+    #[strum(to_string = "compared")]
+    Checked,
     /// It does not affect a failover.
     #[strum(to_string = "does not matter")]
     Irrelevant,

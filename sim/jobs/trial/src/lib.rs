@@ -13,7 +13,7 @@
 //! `comparison` compares the same seeds before and after any change, by the one rule of `chance`.
 //! `on_request` collects the same facts for each failover that a test asks for. `benchmark` varies
 //! the servers, and compares the figures of the runs that the judge accepts as measurements.
-//! `fitness` lists the settings that a server needs in order to succeed its primary.
+//! `fitness` has the table of settings, and says which differences make a server unfit to take over.
 //!
 //! This crate executes nothing itself. It is internal to Rebound, and has no stable API.
 
@@ -31,7 +31,6 @@ pub mod fitness;
 pub mod growth;
 mod harm;
 pub mod judge;
-pub mod late_errors;
 pub mod limits;
 pub mod measure;
 pub mod observation;

@@ -1,10 +1,11 @@
 //! Reduces replies to the parts that a drill needs, so that a saved state holds no secret.
 
 use itertools::Itertools;
-use rebound_sim::scenario::{is_access_setting, quote_config_word, setting_name};
+use rebound_sim::scenario::{quote_config_word, setting_name};
+use rebound_trial::fitness::KnownSetting;
 use rebound_trial::platform::service_with_os;
 
-use crate::catalog::{self, TOPOLOGY};
+use crate::catalog;
 use crate::directive::{ConfigDirective, MASK};
 use crate::report::SettingTreatment;
 use crate::source::is_listed;
@@ -14,8 +15,6 @@ const INFO_FIELDS: &str = "*_version *_mode tcp_port configured_hz connected_cli
     cluster_connections mem_not_counted_for_evict paused_actions shutdown_in_milliseconds db* \
     maxmemory maxmemory_policy aof_enabled instantaneous_ops_per_sec role connected_slaves slave* master* \
     config_file repl_backlog_size cluster_enabled sentinel_masters";
-/// The settings that no run uses, but that decide whether processes can connect or fail together.
-const NETWORK_SETTINGS: &str = "availability-zone bind protected-mode cluster-announce-ip";
 
 pub fn info(reply: &str) -> String {
     reply
@@ -49,31 +48,28 @@ pub(crate) fn settings(mut settings: Vec<ConfigDirective>, passwords: &mut Vec<S
     settings.retain_mut(|setting| {
         let name = setting_name(&setting.name);
         let value = setting.value();
-        if is_listed(&name, "requirepass primaryauth") && !value.is_empty() {
+        let known = KnownSetting::find(&name);
+        let is_compared = known.is_some_and(|known| known.unfit().is_some());
+        if is_compared && known.is_some_and(|known| known.is_secret) && !value.is_empty() {
             let index = match passwords.iter().position(|known| *known == value) {
                 Some(index) => index,
                 None => {
-                    passwords.push(value);
+                    passwords.push(value.clone());
                     passwords.len() - 1
                 }
             };
             setting.arguments = vec![format!("{MASK}{}", index + 1)];
         }
 
-        if catalog::is_modelled(&name)
-            || is_access_setting(&name)
-            || TOPOLOGY.contains(&&*name)
-            || is_listed(&name, NETWORK_SETTINGS)
-        {
-            return true;
+        // A setting that the table does not name, such as one of a module, can be a password too.
+        let is_plain = matches!(&*value, "" | "yes" | "no") || value.parse::<i64>().is_ok();
+        let may_be_secret = known.is_none_or(|known| known.name.ends_with('*') && !is_plain);
+        if may_be_secret && !catalog::is_modelled(&name) {
+            setting.arguments = vec!["hidden".to_owned()];
         }
 
         // A setting at its default stays too. Only those without effect on a failover are dropped.
-        let (treatment, _) = catalog::classify(&name, &setting.value());
-        if treatment == SettingTreatment::Unknown {
-            // The setting of a module can be a password too.
-            setting.arguments = vec!["hidden".to_owned()];
-        }
+        let (treatment, _) = catalog::classify(&name, &value);
         treatment != SettingTreatment::Irrelevant
     });
 

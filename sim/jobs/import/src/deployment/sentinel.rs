@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use rebound_sim::scenario::{is_access_setting, is_sentinel_setting, quoted, setting_name};
+use rebound_trial::fitness::KnownSetting;
 
 use crate::catalog;
 use crate::deployment::access;
@@ -36,6 +37,8 @@ pub struct ImportedSentinel {
     pub replicas: Vec<String>,
     /// The other Sentinels that it knows.
     pub peers: BTreeSet<String>,
+    /// Its `monitor`, `known-replica` and `known-sentinel` lines, without the primary's name.
+    pub address_lines: Vec<ConfigDirective>,
     /// Whether the input would show a password if it had one.
     pub shows_credentials: bool,
     /// Whether a file shows the settings that no reply has, such as renamed commands.
@@ -119,14 +122,10 @@ impl ImportedSentinel {
         };
 
         let name = format!("sentinel {word}");
-        let is_simulated = is_sentinel_setting(&word)
-            || matches!(&*word, "monitor" | "known-replica" | "known-sentinel");
-        let is_known = is_simulated
-            || is_access_setting(&name)
-            || catalog::classify(&name, "").0 != SettingTreatment::Unknown;
+        let has_address = matches!(&*word, "monitor" | "known-replica" | "known-sentinel");
 
         let treatment = match subject {
-            _ if !is_known => (SettingTreatment::Unknown, None),
+            _ if KnownSetting::find(&name).is_none() => (SettingTreatment::Unknown, None),
             Some(other) if !monitored.is_empty() && !monitored.contains(other) => {
                 let expected = format!(
                     "expected the name of a monitored primary first, such as {}",
@@ -135,8 +134,11 @@ impl ImportedSentinel {
                 return Err(directive.error(&expected));
             }
             Some(other) if other != service => (SettingTreatment::OtherService, None),
-            _ if is_simulated => {
+            _ if has_address || is_sentinel_setting(&word) => {
                 self.set(word, &directive, notes)?;
+                if has_address {
+                    self.address_lines.push(directive.clone());
+                }
                 (SettingTreatment::Simulated, None)
             }
             _ if is_access_setting(&name) => {
@@ -189,6 +191,8 @@ impl ImportedSentinel {
             }
             // A manifest lists the Sentinels itself.
             ("known-sentinel", _) if self.settings.container.is_some() => {}
+            // A Sentinel ignores the old form of this line, which has no ID.
+            ("known-sentinel", [_, _]) => {}
             ("known-replica", [host, port]) => {
                 if let Some(name) = node_name(host, port) {
                     self.replicas.push(name);
@@ -233,6 +237,7 @@ impl ImportedSentinel {
                 (SettingTreatment::RealServers, None)
             }
             unsupported @ (SettingTreatment::Unsupported, _) => unsupported,
+            checked if matches!(&*name, "bind" | "protected-mode") => checked,
             _ if catalog::is_known(&name) => (SettingTreatment::Irrelevant, None),
             unknown => unknown,
         };

@@ -4,7 +4,7 @@ use rebound_sim::scenario::{is_access_setting, setting_name, validate_document};
 use rebound_sim::valkey::{ConfigSetting, Parameter, parse_bytes};
 use serde_json::{Map, Value, json};
 
-use crate::catalog::{self, TOPOLOGY};
+use crate::catalog;
 use crate::deployment::access;
 use crate::directive::ConfigDirective;
 use crate::network::NetworkSettings;
@@ -14,14 +14,14 @@ use crate::report::{SettingSource, SettingTreatment};
 use crate::source::{InputPlace, node_name};
 use crate::template::find_placeholder;
 
-/// The settings of a server.
+/// The settings with which a server runs.
 #[derive(Clone, Default)]
 pub struct ImportedSettings {
     /// Entries of a scenario's `config`.
     pub config: Map<String, Value>,
     /// Entries of a scenario's `server_config`.
     pub server_config: Map<String, Value>,
-    /// The values of the [`TOPOLOGY`] settings.
+    /// The values of the settings that describe the nodes and their addresses.
     topology: Map<String, Value>,
     /// Whether it includes a file that is not among the inputs.
     pub has_include: bool,
@@ -33,6 +33,8 @@ pub struct ImportedSettings {
     pub is_assumed: bool,
     /// The place from which a restart takes its role, if the inputs show that.
     pub role_source: Option<SettingSource>,
+    /// The settings of its files and arguments, if the inputs show all of them.
+    pub(crate) declared: Option<Box<ImportedSettings>>,
     pub network: NetworkSettings,
     pub place: InputPlace,
     pub container: Option<ContainerFacts>,
@@ -57,7 +59,22 @@ impl ImportedSettings {
                 Err(error) => notes.reject(process, directive, error),
             }
         }
+
+        if let Some(directives) = &process.next_start {
+            let file = ProcessConfig::of_file(&process.place, directives.clone());
+            let mut own_notes = ImportNotes::default();
+            let declared = ImportedSettings::read(&file, &mut own_notes);
+            // An error means that a value is not in the files.
+            settings.declared = own_notes.errors.is_empty().then(|| Box::new(declared));
+        }
         settings
+    }
+
+    /// Returns the settings with which it restarts, if the inputs show them. A file with another port
+    /// is that of another server, or has arguments beside it.
+    pub(crate) fn next_start(&self) -> Option<&ImportedSettings> {
+        let declared = self.declared.as_deref();
+        declared.filter(|declared| declared.port() == self.port())
     }
 
     /// Returns the facts about `process`, without its directives.
@@ -97,6 +114,9 @@ impl ImportedSettings {
         self.has_include |= later.has_include;
         self.is_observed |= later.is_observed;
         self.role_source = later.role_source.or(self.role_source);
+        if let Some(declared) = &later.declared {
+            self.declared.get_or_insert_default().overlay(declared);
+        }
         self.network.overlay(&later.network);
         self.place = later.place.clone();
         self.container.clone_from(&later.container);
@@ -179,7 +199,7 @@ impl ImportedSettings {
         let name = setting_name(&directive.name);
         let value = directive.value();
 
-        if TOPOLOGY.contains(&&*name) {
+        if catalog::is_topology(&name) {
             self.set_topology(name, directive)?;
             if self.container.is_none() {
                 note_placeholder_address(directive, notes);

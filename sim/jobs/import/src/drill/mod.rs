@@ -80,9 +80,9 @@ pub fn build(
     let mut sections = servers.sections(deployment, drill, options, notes)?;
     servers.check_connectivity(deployment, &sections.version, options, notes);
     servers.check_restarts(drill, options, notes);
+    servers.check_unsaved_settings(options, notes);
     servers.add_lookups(&mut sections, drill, options, notes);
     assume_persistence(deployment, drill, options, notes);
-    servers.assume_next_start(deployment, drill, options, notes);
     servers.assign_machines(&mut sections, notes);
     if drill.stops().is_host_loss() {
         servers.assign_hosts(&mut sections, notes);
@@ -119,6 +119,7 @@ pub fn build(
     scenario.set_name(&truncate(&name, 90));
     scenario.set_source(&format!("Written by rebound init --drill {}", drill.name()));
     add_machine_times(&mut scenario, deployment, drill, options, notes);
+    servers.assume_next_start(deployment, drill, options, notes);
     add_clients(&mut scenario, deployment, mode, proxy, options, notes)?;
     if let Some(platform) = deployment.platform {
         positions *= steps::move_to_platform(&mut scenario, platform, options.position);
@@ -134,8 +135,6 @@ pub fn build(
         .map_err(|error| error.to_string())?;
     let (restarting, running_values) = servers.with_next_start(&plan, drill, options)?;
     let mut scenario = ScenarioDraft::of(&restarting);
-    let unsaved = servers.check_unsaved_settings(options, notes);
-    notes.prepend_warnings(unsaved, |_| None);
 
     check_reboot_period(deployment, &plan, drill, options, notes);
     servers.check_container_probes(&plan, drill, notes);

@@ -25,7 +25,7 @@ use crate::source::{self, GivenTexts, InputLine, InputText, find_by_path};
 pub use client_list::ClientList;
 pub use cluster_nodes::ClusterNodesEntry;
 pub(crate) use concatenation::is_error_reply;
-use containers::{ClusterCreation, Manifest, PodSpec};
+use containers::{ClusterCreation, Manifest, OtherService, PodSpec};
 pub use detect::is_deployment_file;
 use detect::{EXPECTED, InitInputContent};
 pub use haproxy::{ImportedProxy, ProxyFile};
@@ -43,6 +43,8 @@ pub struct InitInputs {
     /// The processes as the files declare them, without the settings of replies.
     pub declared: Vec<ProcessConfig>,
     pub pods: Vec<PodSpec>,
+    /// The other containers, until all servers are known.
+    other_services: Vec<OtherService>,
     pub cluster_creation: Option<ClusterCreation>,
     pub processes: Vec<ProcessConfig>,
     pub infos: Vec<InfoOutput>,
@@ -266,7 +268,7 @@ impl InitInputs {
                 && let Some(InputLine { place, text }) = &facts.missing_file
             {
                 notes.about_settings([is_sentinel], |notes| {
-                    notes.missing_file(place, text.clone())
+                    notes.unknown_in_script_at("start", place, text.clone())
                 });
             }
 

@@ -339,6 +339,13 @@ fn complete_parents(
         if index == primary {
             *parent = None;
         } else if servers[index].is_replica() || known.contains(&index) {
+            if *parent == Some(index) {
+                notes.unknown(format!(
+                    "{} has its own address in `replicaof`, which the drill replaces with that of \
+                     {primary_name}. Correct the address.",
+                    container_name(servers, index)
+                ));
+            }
             *parent = parent.filter(|other| *other != index).or(Some(primary));
         } else if has_hidden_role(servers[index]) {
             *parent = Some(primary);

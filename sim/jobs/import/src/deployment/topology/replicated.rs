@@ -19,12 +19,16 @@ pub fn nodes(
     let primary = primary_name(deployment);
     let names = replica_names(deployment, &primary, wanted, notes);
 
-    // A file describes the replica whose name it announces, or the only one with its port. The
+    // A file describes the replica whose address it announces or binds, or the only one with its port. The
     // other files go to the remaining replicas in order.
     let files = &deployment.replicas;
     let describes = |file: &ImportedSettings, name: &String| {
         let has_port = |name: &&String| name.rsplit(':').next() == Some(file.port());
-        file.own_name().as_ref() == Some(name) || names.iter().filter(has_port).eq([name])
+        let (host, port) = name.rsplit_once(':').unwrap_or((name, "6379"));
+        let is_bound = file.network.has_address(host) && file.port() == port;
+        file.own_name().as_ref() == Some(name)
+            || is_bound
+            || names.iter().filter(has_port).eq([name])
     };
     let mut unmatched = files
         .iter()
@@ -63,7 +67,9 @@ pub fn nodes(
         nodes.push(replica);
     }
 
-    for file in unmatched {
+    // The file of a replica that has replied is in use for its next start.
+    let has_replies = files.iter().any(|file| file.is_observed);
+    for file in unmatched.filter(|file| file.is_observed || !has_replies) {
         notes.assume(match &file.place.server {
             Some(name) => {
                 format!("{name} is left out, because it is not a connected replica of the primary.")

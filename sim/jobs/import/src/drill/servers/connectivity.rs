@@ -13,7 +13,7 @@ use crate::directive::ConfigDirective;
 use crate::drill::versions::is_before;
 use crate::network::{is_host_name, is_loopback};
 use crate::notes::ImportNotes;
-use crate::options::DeploymentMode;
+use crate::options::{DeploymentMode, ImportOptions};
 use crate::process::ContainerFacts;
 use crate::template::find_placeholder;
 
@@ -63,6 +63,7 @@ impl DrillServers {
         &self,
         deployment: &ImportedDeployment,
         version: &str,
+        options: &ImportOptions,
         notes: &mut ImportNotes,
     ) {
         self.check_loopback(deployment, !is_before(version, (7, 0)), notes);
@@ -74,7 +75,7 @@ impl DrillServers {
         if deployment.servers().next().is_some() {
             self.check_tls(notes);
         }
-        self.check_host_names(notes);
+        self.check_host_names(options, notes);
     }
 
     fn monitored(&self) -> impl Iterator<Item = PrimaryReference<'_>> {
@@ -355,7 +356,7 @@ impl DrillServers {
     }
 
     /// Reports Sentinels that meet a host name without being allowed to resolve it.
-    fn check_host_names(&self, notes: &mut ImportNotes) {
+    fn check_host_names(&self, options: &ImportOptions, notes: &mut ImportNotes) {
         const SETTING: &str = "sentinel resolve-hostnames";
 
         // A reply does not show this setting, just as it shows no credentials.
@@ -366,11 +367,16 @@ impl DrillServers {
         {
             let settings = &sentinel.settings;
             let network = &settings.network;
-            let version = settings
+            let tag = settings
                 .container
                 .as_ref()
                 .and_then(|facts| facts.version.as_deref());
+            let version = options.from.as_deref().or(tag);
             let predates_setting = version.is_some_and(|version| is_before(version, (6, 2)));
+            if predates_setting && let Some(line) = network.get(SETTING) {
+                let text = format!("Before 6.2, a Sentinel does not start with `{SETTING}`.");
+                notes.problem_at(&line.place, text);
+            }
             if network.flag(SETTING) != Some(false) || predates_setting {
                 continue;
             }
@@ -382,14 +388,14 @@ impl DrillServers {
             let is_whole_file = settings.container.is_some()
                 || (network.get("include").is_none() && has_general_settings);
 
-            if let Some((host, _)) = &sentinel.primary
-                && is_host_name(host)
-            {
+            let lines = sentinel.address_lines.iter();
+            let mut hosts = lines.filter_map(|line| line.arguments.first());
+            if hosts.any(|host| is_host_name(host)) {
                 if is_whole_file {
                     notes.problem_at(
                         &settings.place.file,
                         format!(
-                            "From 6.2 on, a Sentinel that monitors a host name does not start. \
+                            "From 6.2 on, a Sentinel whose file has a host name does not start. \
                              Add `{SETTING} yes`."
                         ),
                     );

@@ -34,7 +34,7 @@ impl DrillServers {
         let is_cluster = self.mode == DeploymentMode::Cluster;
         self.fix_roles(deployment, drill, options, notes);
         let is_observed = !is_cluster && self.follow_replies(deployment, options, notes);
-        self.unfit_successors = self.check_successors(options);
+        self.unfit_successors = self.check_successors(options, notes);
         let traits = self.traits(drill, options);
 
         // Each pod is a position in a drill that stops all pods, if the primary's is unknown.

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use itertools::Itertools;
-use rebound_sim::scenario::{quote_config_word, sha256, shell_word};
+use rebound_sim::scenario::{quote_config_word, shell_word};
 use serde_json::Value;
 
 use super::DrillServers;
@@ -55,11 +55,7 @@ fn refuses(server: &ImportedSettings, requests: &[String]) -> bool {
     let mut users = entries(server, "user").into_iter();
     let accepts = if let Some((_, rules)) = users.find(|(name, _)| name == user_name) {
         let user = AclUser(rules);
-        let has_password = |password| {
-            is_hidden(password)
-                || user.0.contains(&format!(">{password}"))
-                || user.0.contains(&format!("#{}", sha256(password)))
-        };
+        let has_password = |password| is_hidden(password) || user.has_password(password);
         let may_run_check = CHECK_COMMANDS
             .into_iter()
             .all(|(name, categories)| !sends(name) || user.may_run((name, categories)));
@@ -168,7 +164,7 @@ fn may_have_port(node: &str, port: &str) -> bool {
 
 /// Returns whether an address may be another spelling of `node`. Only DNS relates a name to an IP
 /// address, whereas two names must be equal but for a search domain.
-fn may_lead_to(host: &str, port: &str, node: &str) -> bool {
+pub(super) fn may_lead_to(host: &str, port: &str, node: &str) -> bool {
     let node_host = host_in(node);
     let are_names = is_host_name(host) && is_host_name(node_host);
     let mut labels = host.split('.').zip(node_host.split('.'));

@@ -1,186 +1,193 @@
-//! Compares the servers of a shard with their primary, by the settings that a successor needs.
+//! Compares the servers of each shard with their primary, and the Sentinels with each other.
 //!
 //! A run shows only the settings that the model has, and only in the drills that the user selects.
-//! This comparison also covers the others, such as `maxmemory`.
+//! This comparison covers every setting that is not known to be harmless.
 
 use itertools::Itertools;
+use rebound_sim::valkey::parse_bytes;
 use rebound_trial::fitness::{
-    PromotionMode, SuccessorSetting, SuccessorValues, UnfitValue, promotion_bar,
+    DifferenceVerdict, KnownSetting, PromotionMode, SuccessorValues, UnfitValue, promotion_bar,
 };
-use serde_json::Value;
 
 use super::DrillServers;
-use super::hidden_access::entries;
+use super::differences::{NamedSettings, SettingDifference, compare, is_unreported};
 use crate::concern::ImportWarning;
 use crate::defect::DefectKind;
 use crate::deployment::settings::ImportedSettings;
 use crate::deployment::topology::ImportedNode;
-use crate::directive::ConfigDirective;
+use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, ImportOptions};
 
 /// Different values of these can all be right, so `warnings::access` tries each login instead.
-const LOGIN_SETTINGS: [&str; 3] = ["requirepass", "masterauth", "masteruser"];
-
-/// Returns the value of a setting as a configuration file spells it.
-pub(super) fn setting_text(value: &Value) -> String {
-    match value {
-        Value::Bool(true) => "yes".to_owned(),
-        Value::Bool(false) => "no".to_owned(),
-        Value::String(text) => text.to_ascii_lowercase(),
-        Value::Null | Value::Number(_) | Value::Array(_) | Value::Object(_) => value.to_string(),
-    }
-}
-
-/// Returns a setting's line in backquotes.
-pub(super) fn quote_setting(name: &str, value: &str) -> String {
-    if value.is_empty() {
-        format!("`{name} \"\"`")
-    } else {
-        format!("`{name} {value}`")
-    }
-}
-
-impl SuccessorValues for ImportedSettings {
-    fn value(&self, name: &str) -> Option<String> {
-        match self.config.get(name).or(self.server_config.get(name)) {
-            Some(value) => Some(setting_text(value)),
-            // A scenario has no place for some settings, such as `databases`.
-            None => self.network.get(name).map(ConfigDirective::value),
-        }
-    }
-}
+const LOGIN_SETTINGS: [&str; 2] = ["masterauth", "masteruser"];
 
 impl DrillServers {
     /// Returns whether `node` may become a primary. An operator respects a priority of 0 too.
     pub(super) fn is_promotable(&self, node: &ImportedNode) -> bool {
+        self.may_promote(&node.settings)
+    }
+
+    fn may_promote(&self, server: &ImportedSettings) -> bool {
         let mode = match self.mode {
             DeploymentMode::Standalone | DeploymentMode::Sentinel => PromotionMode::Sentinel,
             DeploymentMode::Cluster => PromotionMode::Cluster,
         };
-        promotion_bar(&node.settings, mode).is_none()
+        promotion_bar(server, mode).is_none()
     }
 
-    /// Returns a defect for each setting that makes some server unfit to take over. The nodes must
-    /// not have been rearranged yet.
-    pub(crate) fn check_successors(&self, options: &ImportOptions) -> Vec<ImportWarning> {
-        let mode = match self.mode {
+    pub(super) fn promotion_mode(&self) -> PromotionMode {
+        match self.mode {
             DeploymentMode::Standalone => PromotionMode::Manual,
             DeploymentMode::Sentinel => PromotionMode::Sentinel,
             DeploymentMode::Cluster => PromotionMode::Cluster,
-        };
+        }
+    }
+
+    /// Returns a defect for each setting that makes some server unfit to take over, and notes the
+    /// differences whose effect is unknown. The nodes must not have been rearranged yet.
+    pub(crate) fn check_successors(
+        &self,
+        options: &ImportOptions,
+        notes: &mut ImportNotes,
+    ) -> Vec<ImportWarning> {
+        let names = self.named().collect_vec();
+        let processes = names.iter().map(|(name, settings)| (&**name, *settings));
+        let mut processes = processes.collect_vec().into_iter();
+        let shards = self.nodes.chunk_by(|_, next| next.replica_of.is_some());
+        let shards = shards
+            .map(|shard| processes.by_ref().take(shard.len()).collect_vec())
+            .collect_vec();
+        let sentinels = [processes.collect_vec()];
 
         let mut warnings = Vec::new();
-        for setting in SuccessorSetting::of(mode) {
+        for setting in KnownSetting::harmful(self.promotion_mode()) {
             if LOGIN_SETTINGS.contains(&setting.name) || options.overrides_key(setting.name) {
                 continue;
             }
-
-            let mut shards = self.nodes.chunk_by(|_, next| next.replica_of.is_some());
-            warnings.extend(shards.find_map(|shard| self.find_unfit(setting, shard)));
+            let is_of_sentinel = setting.name.starts_with("sentinel ");
+            let groups = if is_of_sentinel {
+                &sentinels[..]
+            } else {
+                &shards[..]
+            };
+            let mut groups = groups.iter();
+            warnings.extend(groups.find_map(|group| self.find_unfit(setting, group, notes)));
         }
+
+        for shard in &shards {
+            note_undecided_settings(shard, notes);
+        }
+        warnings.extend(shards.iter().find_map(|shard| check_memory_limits(shard)));
         warnings
     }
 
-    /// Reports the servers of `shard` that `setting` makes unfit. The first one is the primary.
+    /// Reports the processes of `group` that `setting` makes unfit. The first one is the primary.
     fn find_unfit(
         &self,
-        setting: &'static SuccessorSetting,
-        shard: &[ImportedNode],
+        setting: &'static KnownSetting,
+        group: &[NamedSettings<'_>],
+        notes: &mut ImportNotes,
     ) -> Option<ImportWarning> {
-        let (reference, unfit) = match setting.unfit {
+        let rule = setting.unfit()?;
+        let reference = match rule {
             // `warnings` reports a shard that such values leave without a successor.
             UnfitValue::Barred(_) => return None,
             // The primary is a replica after a failover. If all servers agree, that is a choice.
-            UnfitValue::Exactly(value) => {
-                let (unfit, fit): (Vec<_>, Vec<_>) = shard
-                    .iter()
-                    .partition(|node| setting.value_on(&node.settings) == value);
-                (*fit.first()?, unfit)
+            UnfitValue::Exactly(value) => group
+                .iter()
+                .find(|(_, server)| setting.value_on(*server) != value)?,
+            UnfitValue::Weaker(_)
+            | UnfitValue::Lower
+            | UnfitValue::Fewer
+            | UnfitValue::Different => group.first()?,
+        };
+        let harms_replica = setting.harms_any_replica || matches!(rule, UnfitValue::Exactly(_));
+
+        let (other, _) = *reference;
+        let mut unfit = Vec::new();
+        for &(name, server) in group {
+            if name == other || !(harms_replica || self.may_promote(server)) {
+                continue;
             }
-            UnfitValue::Weaker(_) | UnfitValue::Lower | UnfitValue::Different => {
-                let primary = &shard[0];
-                let unfit = shard[1..].iter().filter(|node| {
-                    self.is_promotable(node) && is_unfit(setting, &node.settings, &primary.settings)
-                });
-                (primary, unfit.collect())
+            match compare(setting, (name, server), *reference) {
+                Some(SettingDifference::Unfit(evidence)) => unfit.push((name, evidence)),
+                Some(SettingDifference::Unknown) => {
+                    note_unknown(setting.name, [other, name], notes)
+                }
+                None => {}
             }
+        }
+
+        let (first, evidence) = unfit.first()?;
+        let servers = unfit.iter().map(|(name, _)| name).join(" and ");
+        // A server that starts with a new, empty AOF ignores its snapshot (`loadDataFromDisk`).
+        let order = if setting.name == "appendonly" {
+            ", with CONFIG SET before you edit any file"
+        } else {
+            ""
+        };
+        let harm = setting.harm;
+        let text = format!("{evidence}. {harm} Give {servers} the setting of {other}{order}.");
+        let warning = ImportWarning::of_defect(DefectKind::UnfitSuccessor, text);
+        Some(warning.about(first).about(other).of_setting(setting.name))
+    }
+}
+
+/// Notes each setting with an unknown effect in which the servers of `shard` differ. One that the
+/// table does not have at all is an unknown wherever it occurs.
+fn note_undecided_settings(shard: &[NamedSettings<'_>], notes: &mut ImportNotes) {
+    let names = shard.iter().flat_map(|(_, server)| server.network.names());
+    for name in names.unique() {
+        let known = KnownSetting::find(name);
+        let Some(setting) = known.filter(|known| known.verdict == DifferenceVerdict::Unknown)
+        else {
+            continue;
         };
 
-        let first = unfit.first()?;
-        let text = describe(setting, &unfit, reference);
-        let warning = ImportWarning::of_defect(DefectKind::UnfitSuccessor, text);
-        Some(
-            warning
-                .about(&first.name)
-                .about(&reference.name)
-                .of_setting(setting.name),
-        )
-    }
-}
-
-fn is_unfit(
-    setting: &SuccessorSetting,
-    server: &ImportedSettings,
-    primary: &ImportedSettings,
-) -> bool {
-    match setting.name {
-        "user" => missing_user(server, primary).is_some(),
-        // The paths of one module can differ, so only a server without any shows a mistake.
-        "loadmodule" => {
-            primary.value("loadmodule").is_some() && server.value("loadmodule").is_none()
+        let value = |server: &ImportedSettings| {
+            setting.normalize(server.value(name).as_deref().unwrap_or(setting.default))
+        };
+        let shown = shard.iter().filter(|(_, own)| !is_unreported(name, own));
+        let distinct = shown.unique_by(|(_, server)| value(server));
+        if let Some(servers) = distinct.map(|(server, _)| *server).next_array() {
+            note_unknown(name, servers, notes);
         }
-        _ => setting.is_unfit(server, primary),
     }
 }
 
-/// Returns an ACL user of `primary` that `server` lacks, or has with other rules. A further user on
-/// `server` harms nobody.
-fn missing_user(server: &ImportedSettings, primary: &ImportedSettings) -> Option<String> {
-    if server.has_hidden_users || primary.has_hidden_users {
-        return None;
+fn note_unknown(setting: &str, [one, other]: [&str; 2], notes: &mut ImportNotes) {
+    if !notes.is_ignored(setting) {
+        notes.unknown(format!(
+            "{one} and {other} differ in `{setting}`, and the inputs do not show whether clients \
+             notice that after a failover. Give them the same value, or pass --ignore {setting}."
+        ));
     }
-
-    // A server that has rewritten its file has a line for the default user, with a hashed password.
-    // Its rules are in another order too, so only the names can be compared.
-    let own = entries(server, "user");
-    let mut names = entries(primary, "user").into_iter().map(|(name, _)| name);
-    names.find(|name| name != "default" && own.iter().all(|(other, _)| other != name))
 }
 
-/// Returns the evidence, the harm and the fix. The rules of a user may hold a password.
-fn describe(
-    setting: &SuccessorSetting,
-    unfit: &[&ImportedNode],
-    reference: &ImportedNode,
-) -> String {
-    let server = unfit[0];
-    let name = &server.name;
-    let other = &reference.name;
-    let line_of =
-        |node: &ImportedNode| quote_setting(setting.name, &setting.value_on(&node.settings));
-
-    let evidence = match setting.name {
-        "user" => {
-            let user = missing_user(&server.settings, &reference.settings).unwrap_or_default();
-            format!("{name} lacks the ACL user {user}, which {other} has")
-        }
-        "loadmodule" => format!("{name} has no `loadmodule`, unlike {other}"),
-        _ => format!(
-            "{name} has {}, whereas {other} has {}",
-            line_of(server),
-            line_of(reference)
-        ),
+/// Reports a server of `shard` whose container has too little memory for the data that it may hold.
+fn check_memory_limits(shard: &[NamedSettings<'_>]) -> Option<ImportWarning> {
+    let limit_of = |server: &ImportedSettings| server.container.as_ref()?.memory_limit;
+    let maxmemory_of = |server: &ImportedSettings| {
+        let size = parse_bytes(&server.value("maxmemory")?);
+        size.filter(|size| *size > 0)
     };
 
-    let servers = unfit.iter().map(|node| &node.name).join(" and ");
-    // A server that starts with a new, empty AOF ignores its snapshot (`loadDataFromDisk`).
-    let order = if setting.name == "appendonly" {
-        ", with CONFIG SET before you edit any file"
-    } else {
-        ""
-    };
-    format!(
-        "{evidence}. {} Give {servers} the setting of {other}{order}.",
-        setting.harm
-    )
+    let &(primary_name, primary) = shard.first()?;
+    shard.iter().find_map(|&(name, server)| {
+        let limit = limit_of(server)?;
+        let need = match maxmemory_of(server).or(maxmemory_of(primary)) {
+            Some(size) if size >= limit => format!("a `maxmemory` of {} MiB", size >> 20),
+            None if limit_of(primary)? > limit => {
+                format!("no `maxmemory`, and more memory on {primary_name}")
+            }
+            Some(_) | None => return None,
+        };
+        let text = format!(
+            "The container of {name} has a memory limit of {} MiB. With {need}, the kernel kills \
+             the server before it evicts keys or refuses writes. Raise the limit well above \
+             `maxmemory`, which counts neither a fork nor the buffers of replication.",
+            limit >> 20
+        );
+        Some(ImportWarning::of_defect(DefectKind::MemoryLimit, text).about(name))
+    })
 }

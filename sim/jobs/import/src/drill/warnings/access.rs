@@ -106,17 +106,8 @@ impl ConfiguredProcess {
         if let Some((_, rules)) = users.find(|(user, _)| *user == name) {
             return Some(AclUser(rules.to_vec()));
         }
-        if name != "default" {
-            return None;
-        }
-
-        let password = match &self.access.required_password {
-            Some(password) => format!(">{password}"),
-            None => "nopass".to_owned(),
-        };
-        Some(AclUser(
-            ["on", &password, "&*", "+@all"].map(str::to_owned).to_vec(),
-        ))
+        let password = self.access.required_password.as_deref();
+        (name == "default").then(|| AclUser::default_with(password))
     }
 }
 

@@ -1,6 +1,11 @@
-//! Evaluates an ACL user's rules for the commands that a failover needs.
+//! Evaluates an ACL user's rules, and compares them with those of another.
+
+use std::collections::BTreeSet;
+
+use rebound_sim::scenario::sha256;
 
 use crate::files::containers::compile_glob;
+use crate::source::is_listed;
 
 /// A command, or a subcommand such as `config|rewrite`, with its ACL categories.
 pub(crate) type CategorisedCommand = (&'static str, &'static str);
@@ -23,10 +28,127 @@ pub(crate) const SENTINEL_COMMANDS: &[CategorisedCommand] = &[
     ("exec", "slow transaction"),
 ];
 
-/// The rules of a user, whose passwords are masked and so never hashed.
+/// The rules for keys, channels or commands (`ACLSetSelector`, 8.0.1, acl.c).
+struct PermissionKind {
+    /// The characters with which such a rule begins.
+    signs: &'static [char],
+    /// The rules that grant everything.
+    all: [&'static str; 2],
+    /// The rules that revoke everything, besides `reset`.
+    none: &'static [&'static str],
+}
+
+const PERMISSION_KINDS: [PermissionKind; 3] = [
+    PermissionKind {
+        signs: &['~', '%'],
+        all: ["~*", "allkeys"],
+        none: &["resetkeys"],
+    },
+    PermissionKind {
+        signs: &['&'],
+        all: ["&*", "allchannels"],
+        none: &["resetchannels"],
+    },
+    PermissionKind {
+        signs: &['+', '-'],
+        all: ["+@all", "allcommands"],
+        none: &["-@all", "nocommands"],
+    },
+];
+
+impl PermissionKind {
+    /// Returns the rules of this kind that are in force in `selector`, as a server writes them.
+    fn rules_of(&self, selector: &AclUser) -> Vec<String> {
+        let mut rules = Vec::new();
+        for rule in &selector.0 {
+            let word = rule.to_ascii_lowercase();
+            if word == "reset" || self.none.contains(&&*word) {
+                rules.clear();
+            } else if self.all.contains(&&*word) {
+                rules = vec![self.all[0].to_owned()];
+            } else if rule.starts_with(self.signs) {
+                // Unlike the name of a command, a pattern is case-sensitive.
+                let is_command = rule.starts_with(['+', '-']);
+                rules.push(if is_command {
+                    word
+                } else {
+                    rule.replace("%RW~", "~")
+                });
+            }
+        }
+        rules
+    }
+
+    /// Returns whether the rules prove that the selector `own` allows all that `wanted` does.
+    fn is_covered(&self, own: &AclUser, wanted: &AclUser) -> bool {
+        let own = self.rules_of(own);
+        let wanted = self.rules_of(wanted);
+        let is_denial = |rule: &&String| rule.starts_with('-');
+        let has_all = own.first().is_some_and(|rule| rule == self.all[0]);
+
+        // No later rule undoes the last denials.
+        let last_denials: Vec<_> = wanted.iter().rev().take_while(is_denial).collect();
+        let mut denials = own.iter().filter(is_denial);
+        let mut grants = wanted.iter().filter(|rule| !is_denial(rule));
+        let has_grants = has_all || grants.all(|rule| own.contains(rule));
+        own == wanted || (has_grants && denials.all(|rule| last_denials.contains(&rule)))
+    }
+}
+
+/// The rules of a user.
 pub(crate) struct AclUser(pub Vec<String>);
 
 impl AclUser {
+    /// Returns the default user of a server that has no line for it.
+    pub(crate) fn default_with(requirepass: Option<&str>) -> AclUser {
+        let password = requirepass.map_or("nopass".to_owned(), |text| format!(">{text}"));
+        AclUser(
+            ["on", &password, "~*", "&*", "+@all"]
+                .map(str::to_owned)
+                .to_vec(),
+        )
+    }
+
+    /// Returns whether it is certain to be allowed everything that `other` is.
+    pub(crate) fn has_permissions_of(&self, other: &AclUser) -> bool {
+        let covers = |own: &AclUser, wanted: &AclUser| {
+            let mut kinds = PERMISSION_KINDS.iter();
+            let has_databases = own.databases().is_none() || own.databases() == wanted.databases();
+            has_databases && kinds.all(|kind| kind.is_covered(own, wanted))
+        };
+        let selectors = self.selectors();
+        let is_covered = |wanted: &AclUser| selectors.iter().any(|own| covers(own, wanted));
+        other.selectors().iter().all(is_covered)
+    }
+
+    /// Returns the rule that limits it to some databases.
+    fn databases(&self) -> Option<&String> {
+        let mut rules = self.0.iter();
+        let last = rules.rfind(|rule| is_listed(rule, "db=* alldbs resetdbs"));
+        last.filter(|rule| *rule != "alldbs")
+    }
+
+    /// Returns whether every login that succeeds as `other` succeeds as this user.
+    pub(crate) fn accepts_logins_of(&self, other: &AclUser) -> bool {
+        let has_passwords = other.password_hashes().is_subset(&self.password_hashes());
+        !self.needs_password() || (other.needs_password() && has_passwords)
+    }
+
+    fn password_hashes(&self) -> BTreeSet<String> {
+        let mut hashes = BTreeSet::new();
+        for rule in &self.0 {
+            match rule.split_at_checked(1) {
+                Some((">", password)) => _ = hashes.insert(sha256(password)),
+                Some(("#", hash)) => _ = hashes.insert(hash.to_owned()),
+                Some(("<", password)) => _ = hashes.remove(&sha256(password)),
+                Some(("!", hash)) => _ = hashes.remove(hash),
+                _ if is_listed(rule, "nopass resetpass reset") => hashes.clear(),
+                _ => {}
+            }
+        }
+        hashes
+    }
+
     /// Returns the root permissions, and then each selector. A command needs the consent of only one.
     fn selectors(&self) -> Vec<AclUser> {
         let mut all = vec![AclUser(Vec::new())];
@@ -89,16 +211,13 @@ impl AclUser {
 
     pub(crate) fn needs_password(&self) -> bool {
         !self.decide(|rule| {
-            (rule.starts_with('>') || matches!(rule, "nopass" | "resetpass"))
+            (rule.starts_with(['>', '#']) || matches!(rule, "nopass" | "resetpass"))
                 .then_some(rule == "nopass")
         })
     }
 
     pub(crate) fn has_password(&self, password: &str) -> bool {
-        self.decide(|rule| {
-            (rule == "resetpass" || rule.strip_prefix(['>', '<']) == Some(password))
-                .then(|| rule.starts_with('>'))
-        })
+        self.password_hashes().contains(&sha256(password))
     }
 
     pub(crate) fn may_run(&self, command: CategorisedCommand) -> bool {

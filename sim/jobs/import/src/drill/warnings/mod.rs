@@ -25,6 +25,23 @@ pub(crate) fn of_plan(plan: &Plan, sentinels_down: usize) -> Vec<ImportWarning> 
     warnings
 }
 
+/// Moves `unfit` to `warnings`, except for a difference that a failed login already reports.
+pub(crate) fn add_unfit_successors(
+    warnings: &mut Vec<ImportWarning>,
+    unfit: &mut Vec<ImportWarning>,
+) {
+    unfit.retain(|difference| {
+        let is_reported = |other: &ImportWarning| {
+            other.defect == Some(DefectKind::Access)
+                && difference
+                    .setting
+                    .is_some_and(|name| other.text.contains(name))
+        };
+        difference.setting == Some("user") || !warnings.iter().any(is_reported)
+    });
+    warnings.append(unfit);
+}
+
 /// Reports a quorum that the running Sentinels cannot reach, or reach only if none of them fails.
 fn of_quorum(plan: &Plan, down: usize) -> Option<ImportWarning> {
     let total = usize::from(plan.sentinel.as_ref()?.count);

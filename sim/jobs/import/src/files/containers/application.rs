@@ -1,21 +1,18 @@
 //! Tells an application's container from one that may take part in a failover, and in which ones.
 
-use super::files::ContainerFiles;
 use super::shell::ScriptOutcome;
 use super::spec::ContainerSpec;
 use crate::notes::UnknownScope;
 use crate::source::is_listed;
 
-/// The words in the names of tools that route connections.
-const ROUTER_WORDS: &str =
+/// The words in the names of tools that can route connections.
+pub(super) const ROUTER_WORDS: &str =
     "*proxy* *balancer lb envoy nutcracker predixy codis stunnel socat keepalived consul";
-/// The images that route only HTTP, unless their configuration says otherwise.
-const HTTP_IMAGES: &str = "caddy httpd nginx nginx-proxy oauth2-proxy traefik";
 /// The words in the names of tools that react to the failure of a server or a container.
 const MANAGER_WORDS: &str =
     "*operator controller agent failover autoheal watchdog watchtower chaos* pumba";
 /// The words in the names of servers, and of the jobs that set them up.
-const SERVER_WORDS: &str =
+pub(super) const SERVER_WORDS: &str =
     "*redis* *valkey* *sentinel* keydb dragonfly* cluster master primary replica* slave*";
 /// The words that make `redis-demo-app` an application all the same.
 const APPLICATION_WORDS: &str = "api app application backend client consumer frontend producer web \
@@ -23,29 +20,26 @@ const APPLICATION_WORDS: &str = "api app application backend client consumer fro
 /// The words in the names of load generators, which often run in a server's image.
 const LOAD_WORDS: &str = "bench *benchmark* memtier";
 
-fn has_word(names: &str, list: &str) -> bool {
+pub(super) fn has_word(names: &str, list: &str) -> bool {
     let names = names.to_ascii_lowercase();
     let mut words = names.split(|char: char| !char.is_ascii_alphabetic());
     words.any(|word| is_listed(word, list))
 }
 
-/// Returns the drills that a container of `workload`, which runs no server, could change. Returns
-/// `None` if nothing suggests that it is more than a client.
+/// Returns the drills that a container of `workload`, which runs no server, could change, even if no
+/// request passes through it. Returns `None` if nothing suggests that it is more than a client.
 pub(super) fn influence(
     workload: &str,
     spec: &ContainerSpec,
     outcome: &ScriptOutcome<'_>,
-    files: &ContainerFiles<'_>,
 ) -> Option<UnknownScope> {
     let names = format!("{workload} {} {}", spec.name, spec.image.name);
     if has_word(&names, LOAD_WORDS) {
         return None;
     }
 
-    // Every request may pass through a proxy, and a command can change any setting.
-    let serves_http = is_listed(&spec.image.name, HTTP_IMAGES) && !mentions_servers(spec);
-    let may_route = (has_word(&names, ROUTER_WORDS) && !serves_http) || forwards_tcp(spec, files);
-    if may_route || has_tools(spec, outcome) {
+    // A command can change any setting.
+    if has_tools(spec, outcome) {
         return Some(UnknownScope::All);
     }
 
@@ -103,18 +97,4 @@ fn mentions_servers(spec: &ContainerSpec) -> bool {
 
     spec.variables.missing_source.is_some()
         || texts.any(|text| has_word(&text, SERVER_WORDS) || text.contains("6379"))
-}
-
-/// nginx usually serves HTTP, but its `stream` block can be in front of the servers.
-fn forwards_tcp(spec: &ContainerSpec, files: &ContainerFiles<'_>) -> bool {
-    match files.read("/etc/nginx/nginx.conf") {
-        Some(text) => text
-            .concat()
-            .split([' ', '\t', '\n', '{'])
-            .any(|word| word == "stream"),
-        None => spec
-            .mounts
-            .iter()
-            .any(|mount| is_listed(&mount.target, "/etc/nginx /etc/nginx/nginx.conf")),
-    }
 }

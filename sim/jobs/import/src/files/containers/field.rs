@@ -138,3 +138,16 @@ pub(crate) fn parse_count(place: &InputPlace, key: &str, text: &str) -> Result<u
     let count = text.parse().ok().filter(|count| *count <= most);
     count.ok_or_else(|| field.error(&format!("expected a number from 0 to {most}")))
 }
+
+/// Parses a memory limit such as `1.5Gi` or `512m`. `base` is 1,000 or 1,024, for a unit without `i`.
+pub(crate) fn parse_memory(text: &str, base: f64) -> Option<u64> {
+    let number = text.trim_end_matches(char::is_alphabetic);
+    let unit = text[number.len()..].to_ascii_lowercase();
+    let base = if unit.contains('i') { 1024.0 } else { base };
+    let power = match unit.chars().next() {
+        None => 0,
+        Some(prefix) => "bkmgt".find(prefix)?,
+    };
+    let bytes = number.trim().parse::<f64>().ok()? * base.powi(power as i32);
+    (bytes >= 1.0).then_some(bytes as u64)
+}

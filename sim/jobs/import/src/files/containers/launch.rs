@@ -103,6 +103,7 @@ impl ContainerLaunch<'_> {
             is_uncertain: self.is_uncertain,
             has_script_doubt: self.is_uncertain,
             stops_last: self.spec.is_native_sidecar,
+            memory_limit: self.spec.memory_limit,
             ..self.pod.facts.clone()
         }
     }
@@ -301,9 +302,9 @@ impl ContainerLaunch<'_> {
         ProcessConfig {
             place: self.spec.place.clone(),
             is_sentinel,
-            is_reply: false,
             directives,
             container: Some(facts),
+            ..ProcessConfig::default()
         }
     }
 

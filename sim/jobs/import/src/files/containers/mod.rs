@@ -17,6 +17,7 @@ mod launch;
 mod manifest;
 mod readiness;
 mod requests;
+mod routes;
 mod shell;
 mod spec;
 mod startup;
@@ -34,6 +35,7 @@ pub use kubernetes::DEFAULT_GRACE;
 pub(crate) use kubernetes::embedded_files;
 pub use manifest::Manifest;
 pub use requests::ClusterCreation;
+pub use routes::OtherService;
 pub(crate) use shell::patterns::compile_glob;
 pub use spec::{ContainerSpec, PodAlias, PodSpec};
 
@@ -48,6 +50,7 @@ impl InitInputs {
     ) {
         kubernetes::read(manifests, texts, self, notes);
         compose::read(manifests, texts, self, notes);
+        self.report_other_services(notes);
         notes.report_bystanders();
         for pod in self.pods.iter().duplicates_by(|pod| &pod.facts.host) {
             notes.unknown(format!(

@@ -85,6 +85,12 @@ pub struct ContainerSpec {
     pub post_start: Vec<InputLine>,
     pub pre_stop: Vec<InputLine>,
     pub probes: Vec<ContainerProbe>,
+    /// The ports that it declares or publishes, as they are written.
+    pub ports: Vec<String>,
+    /// The Compose services that it depends on or links to.
+    pub dependencies: Vec<String>,
+    /// In bytes.
+    pub memory_limit: Option<u64>,
 }
 
 /// A command that the platform runs periodically.

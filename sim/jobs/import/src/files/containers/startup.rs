@@ -11,6 +11,7 @@ use super::external::ExternalFiles;
 use super::files::{ContainerEntries, ContainerEntry, ContainerFiles, path_below};
 use super::launch::ContainerLaunch;
 use super::requests::{CliRequest, may_reach};
+use super::routes::OtherService;
 use super::shell::{self, ScriptOutcome};
 use super::spec::{ContainerSpec, PodSpec};
 use crate::files::{InitInputs, ProxyFile};
@@ -85,14 +86,10 @@ impl InitInputs {
                 let name = &pod.facts.workload;
                 let scope = match change {
                     Some(_) => Some(UnknownScope::All),
-                    None => influence(name, spec, &start.outcome, &start.files),
+                    None => influence(name, spec, &start.outcome),
                 };
-                match scope {
-                    Some(scope) => notes.within(scope, |notes| {
-                        notes.unread(UnreadKind::Service, &spec.place, name);
-                    }),
-                    None => notes.assume(format!("{name} is at most a client of the servers.")),
-                }
+                let service = OtherService::new(&pod, spec, &start.files, scope);
+                self.other_services.push(service);
             }
         }
         if !has_servers {

@@ -7,7 +7,7 @@ use rebound_sim::scenario::quoted;
 use super::interpolation::ComposeEnvironment;
 use super::{ComposeProject, RESOLVE, dockerfile};
 use crate::files::InitInputs;
-use crate::files::containers::field::{ManifestField, parse_count};
+use crate::files::containers::field::{ManifestField, parse_count, parse_memory};
 use crate::files::containers::files::{MountKind, path_below};
 use crate::files::containers::shell::split_words;
 use crate::files::containers::spec::{ContainerProbe, ContainerSpec, PodAlias, PodSpec};
@@ -143,6 +143,13 @@ impl<'m> ComposeService<'m> {
             }
         }
         entries
+    }
+
+    /// Returns the keys of a mapping, or the items of a list, without interpolation.
+    fn keys(&self, path: &str) -> Vec<String> {
+        let keys = self.fields(path).into_iter().map(|(key, _)| key);
+        let items = self.items(path).into_iter().filter_map(ManifestField::text);
+        keys.chain(items).map(str::to_owned).collect()
     }
 
     fn words(&self, field: ManifestField<'_>) -> Vec<InputLine> {
@@ -370,6 +377,15 @@ impl<'m> ComposeService<'m> {
         });
         spec.probes.push(self.health_check());
         self.add_mounts(&mut spec);
+
+        let ports = self.items("ports").into_iter().chain(self.items("expose"));
+        let ports = ports.flat_map(|port| [port, port.at("target"), port.at("published")]);
+        spec.ports = ports.filter_map(|port| self.text(port)).collect();
+        spec.dependencies = [self.keys("depends_on"), self.keys("links")].concat();
+        let limit = self.scalar("deploy.resources.limits.memory");
+        spec.memory_limit = limit
+            .or(self.scalar("mem_limit"))
+            .and_then(|text| parse_memory(&text, 1024.0));
         spec
     }
 
@@ -492,6 +508,15 @@ impl<'m> ComposeService<'m> {
         for (_, dependency) in self.fields("depends_on") {
             if dependency.text_at("restart") == "true" {
                 notes.unread(UnreadKind::Field, dependency.place(), "depends_on");
+            }
+        }
+
+        // A label such as `traefik.tcp.routers…` asks a proxy to forward connections to it.
+        for key in ["labels", "deploy.labels"] {
+            for label in self.keys(key) {
+                if let Some((proxy, _)) = label.split_once(".tcp.") {
+                    notes.unread(UnreadKind::Service, self.place(), proxy);
+                }
             }
         }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::entries_of;
 use super::workload::KubernetesWorkload;
-use crate::files::containers::field::ManifestField;
+use crate::files::containers::field::{ManifestField, parse_memory};
 use crate::files::containers::file_text::FileText;
 use crate::files::containers::files::{
     ContainerEntry, ContainerMount, HOST_PREFIX, MountKind, normalize,
@@ -45,6 +45,8 @@ impl<'m> ContainerReader<'_, 'm> {
                 .collect()
         });
 
+        let ports = container.at("ports").items();
+        let ports = ports.map(|port| port.text_at("containerPort"));
         let mut spec = ContainerSpec {
             place: container.place().clone(),
             name: container.text_at("name").to_owned(),
@@ -66,6 +68,8 @@ impl<'m> ContainerReader<'_, 'm> {
                 .find_map(|owner| owner.text_at("securityContext.runAsUser").parse().ok()),
             post_start: hook(container.at("lifecycle.postStart")),
             pre_stop: hook(container.at("lifecycle.preStop")),
+            ports: ports.map(str::to_owned).collect(),
+            memory_limit: parse_memory(container.text_at("resources.limits.memory"), 1000.0),
             ..ContainerSpec::default()
         };
         spec.set_image(container.text_at("image"));

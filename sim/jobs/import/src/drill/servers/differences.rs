@@ -1,0 +1,168 @@
+//! Compares one setting of two servers, and describes their difference without any secret.
+
+use itertools::Itertools;
+use rebound_sim::scenario::setting_name;
+use rebound_trial::fitness::{KnownSetting, SuccessorValues};
+use serde_json::Value;
+
+use super::hidden_access::entries;
+use crate::deployment::settings::ImportedSettings;
+use crate::directive::{ConfigDirective, MASK};
+use crate::drill::warnings::acl::AclUser;
+use crate::template::find_placeholder;
+
+/// The name of a process, and its settings.
+pub(super) type NamedSettings<'s> = (&'s str, &'s ImportedSettings);
+
+/// A difference that is not known to be harmless.
+pub(super) enum SettingDifference {
+    /// The server is unfit. The text is the evidence, as a clause.
+    Unfit(String),
+    /// The inputs do not show one of the values.
+    Unknown,
+}
+
+/// Returns the value of a setting as a configuration file spells it.
+pub(super) fn setting_text(value: &Value) -> String {
+    match value {
+        Value::Bool(true) => "yes".to_owned(),
+        Value::Bool(false) => "no".to_owned(),
+        Value::String(text) => text.to_ascii_lowercase(),
+        Value::Array(lines) => lines.iter().map(setting_text).sorted().join("\n"),
+        Value::Null | Value::Number(_) | Value::Object(_) => value.to_string(),
+    }
+}
+
+/// Returns a setting's line in backquotes.
+pub(super) fn quote_setting(name: &str, value: &str) -> String {
+    if value.is_empty() {
+        format!("`{name} \"\"`")
+    } else {
+        format!("`{name} {value}`")
+    }
+}
+
+impl SuccessorValues for ImportedSettings {
+    fn value(&self, name: &str) -> Option<String> {
+        match self.config.get(name).or(self.server_config.get(name)) {
+            Some(value) => Some(setting_text(value)),
+            // A scenario has no place for some settings, such as `databases`.
+            None => self.network.get(name).map(ConfigDirective::value),
+        }
+    }
+}
+
+/// Returns whether only a reply describes `server`, and says nothing about the setting `name`. Its
+/// version may lack the setting, and no reply has `loadmodule`.
+pub(super) fn is_unreported(name: &str, server: &ImportedSettings) -> bool {
+    let name = setting_name(name);
+    let is_shown = server.value(&name).is_some() || server.network.names().contains(&&*name);
+    server.is_observed && server.container.is_none() && !is_shown
+}
+
+/// Returns the way in which a harmful `setting` keeps a server from replacing another.
+pub(super) fn compare(
+    setting: &KnownSetting,
+    (name, server): NamedSettings<'_>,
+    (other, reference): NamedSettings<'_>,
+) -> Option<SettingDifference> {
+    if matches!(setting.name, "requirepass" | "user") {
+        return compare_accounts(setting.name, (name, server), (other, reference));
+    }
+    let is_open = is_unreported(setting.name, server) || is_unreported(setting.name, reference);
+    if is_open {
+        return None;
+    }
+
+    let own = setting.value_on(server);
+    let wanted = setting.value_on(reference);
+    let evidence = match setting.name {
+        _ if own == wanted => return None,
+        // The paths of one module can differ, so only a server without any shows a mistake.
+        "loadmodule" if own.is_empty() => format!("{name} has no `loadmodule`, unlike {other}"),
+        "loadmodule" => return None,
+        _ if is_hidden(&own) || is_hidden(&wanted) => return Some(SettingDifference::Unknown),
+        _ if !setting.is_unfit(server, reference) => return None,
+        secret if setting.is_secret => format!("{name} and {other} differ in `{secret}`"),
+        plain => format!(
+            "{name} has {}, whereas {other} has {}",
+            quote_setting(plain, &own),
+            quote_setting(plain, &wanted)
+        ),
+    };
+    Some(SettingDifference::Unfit(evidence))
+}
+
+fn is_hidden(value: &str) -> bool {
+    find_placeholder(value).is_some()
+}
+
+/// Returns whether the inputs show every ACL user of `server`.
+fn shows_users(server: &ImportedSettings) -> bool {
+    let has_list = server.network.get("user").is_some() && !server.has_include;
+    has_list || !server.has_hidden_users
+}
+
+/// Returns the ACL user `name`, unless `server` lacks it or the inputs do not show it.
+fn account(server: &ImportedSettings, name: &str) -> Option<AclUser> {
+    let mut users = entries(server, "user").into_iter();
+    let listed = users.find(|(user, _)| user == name && shows_users(server));
+    if let Some((_, mut rules)) = listed {
+        if server.value("acl-pubsub-default").as_deref() == Some("allchannels") {
+            rules.insert(0, "allchannels".to_owned());
+        }
+        return Some(AclUser(rules));
+    }
+
+    let password = server
+        .network
+        .get("requirepass")
+        .map(ConfigDirective::value);
+    let is_known = password.is_some() || shows_users(server);
+    (name == "default" && is_known).then(|| AclUser::default_with(password.as_deref()))
+}
+
+/// Finds an account of the reference with which a client could do less on the server. `setting` is
+/// `requirepass` for a default user without a line of its own, and `user` for all others.
+fn compare_accounts(
+    setting: &str,
+    (name, server): NamedSettings<'_>,
+    (other, reference): NamedSettings<'_>,
+) -> Option<SettingDifference> {
+    let mut users = entries(reference, "user");
+    users.extend(entries(server, "user"));
+    let mut names = users.iter().map(|(user, _)| user.as_str()).collect_vec();
+    if setting == "requirepass" {
+        if names.contains(&"default") {
+            return None;
+        }
+        names = vec!["default"];
+    }
+
+    names.into_iter().find_map(|user| {
+        let wanted = account(reference, user).filter(AclUser::is_enabled)?;
+        let flaw = match account(server, user) {
+            None if !shows_users(server) => return None,
+            None => "is missing",
+            Some(own) if !own.is_enabled() => "is off",
+            Some(own) if !own.has_permissions_of(&wanted) => "has other permissions",
+            Some(own) if own.accepts_logins_of(&wanted) => return None,
+            Some(own) => {
+                let rules = own.0.iter().chain(&wanted.0);
+                let passwords = rules.filter_map(|rule| rule.strip_prefix(['>', '#']));
+                // `--cli` masks each password, and a mask can be compared only with another.
+                let mut are_masks = passwords.clone().map(|text| text.starts_with(MASK));
+                if !are_masks.all_equal() {
+                    return None;
+                }
+                if passwords.clone().any(is_hidden) {
+                    return Some(SettingDifference::Unknown);
+                }
+                "has another password"
+            }
+        };
+        Some(SettingDifference::Unfit(format!(
+            "Compared with {other}, the ACL user {user} {flaw} on {name} (`{setting}`)"
+        )))
+    })
+}
