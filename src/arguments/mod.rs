@@ -32,8 +32,9 @@ pub use advice::AdviceArgument;
 pub use checks::{check_parser, one_of};
 pub use jobs::JobsArgument;
 pub use load::{
-    SCENARIO_DIRECTORY, ScenarioSource, advise_init, check_model_can_run, check_runnable, load,
-    load_plan, reject_configuration, report_all, version_named, versions_named,
+    SCENARIO_DIRECTORY, ScenarioSource, advise_init, check_has_no_rule, check_model_can_run,
+    check_runnable, load, load_plan, reject_configuration, report_all, version_named,
+    versions_named,
 };
 pub use overrides::{OverrideArguments, check_modelled};
 pub use owners::FailOnArgument;

@@ -19,6 +19,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::progress;
 use crate::render::text::format::{count, grouped, wrap};
+use crate::render::text::summary::warnings;
 use crate::writer::{self, OutputKind};
 
 /// Arguments of `rebound explore`.
@@ -119,7 +120,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         }
     }
 
-    out.report(&report, |out| text(arguments, out, &report))?;
+    out.report(&report, |out| {
+        let warning =
+            warnings::proposal(&options.plan).map(|warning| warnings::text(out, &warning));
+        warning.unwrap_or_default() + &text(arguments, out, &report)
+    })?;
     let is_violated = report.checks.iter().any(|check| check.broken.is_some());
     Ok(match (is_violated, report.complete) {
         (true, _) => Exit::Flagged,

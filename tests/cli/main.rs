@@ -22,6 +22,7 @@ mod findings;
 mod fixes;
 mod flagged_seeds;
 mod formats;
+mod grids;
 mod harm_tables;
 mod hints;
 mod histories;

@@ -56,6 +56,8 @@ pages! {
     compare_remedies: "docs/how-to/compare-remedies.md",
     cookbook: "docs/how-to/cookbook.md",
     #[ignore = "large: runs a whole guide"]
+    design_a_fix: "docs/how-to/design-a-fix.md",
+    #[ignore = "large: runs a whole guide"]
     investigate_a_finding: "docs/how-to/investigate-a-finding.md",
     #[ignore = "large: runs a whole guide"]
     rehearse_a_failover: "docs/how-to/rehearse-a-failover.md",

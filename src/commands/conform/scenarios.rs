@@ -8,7 +8,7 @@ use rebound_batch::check::scenario_files;
 use rebound_sim::scenario::Plan;
 
 use super::Arguments;
-use crate::arguments::{OverrideArguments, SCENARIO_DIRECTORY, load_plan};
+use crate::arguments::{OverrideArguments, SCENARIO_DIRECTORY, check_has_no_rule, load_plan};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
 
@@ -35,6 +35,10 @@ pub fn load_selected(arguments: &Arguments) -> Result<Vec<Arc<Plan>>, Failure> {
     let mut plans: Vec<_> = files.iter().map(load).try_collect()?;
     plans.retain(|plan| plan.document.live || arguments.all || !arguments.scenarios.is_empty());
     arguments.overrides.parse_modelled()?;
-    let apply = |plan: &Arc<Plan>| arguments.overrides.apply(plan).map(Arc::new);
+    let apply = |plan: &Arc<Plan>| {
+        let plan = arguments.overrides.apply(plan)?;
+        check_has_no_rule(&plan)?;
+        Ok(Arc::new(plan))
+    };
     plans.iter().map(apply).collect()
 }

@@ -70,6 +70,8 @@ struct VersionEntry {
     capa: bool,
     /// The action of the redirect gate during the node's own failover.
     while_in_progress: &'static str,
+    /// The effect of all gates during the hand-over, as a value of a scenario's `rule`.
+    rule: String,
     /// The effect of a redirect on an open transaction: `leave` it, or `spoil` it so that `EXEC`
     /// aborts.
     redirect_in_multi: &'static str,
@@ -129,6 +131,7 @@ impl From<&'static Behaviour> for VersionEntry {
             gates: version.gates.iter().map(|gate| gate.name()).collect(),
             capa: version.capa,
             while_in_progress: rules::while_in_progress(version),
+            rule: version.hand_over_rule().to_string(),
             redirect_in_multi: rules::redirect_in_multi(version),
             blocked_clients: rules::blocked_clients(version),
             failover_target: rules::failover_target(version),
@@ -317,6 +320,11 @@ fn render_detail(out: &Output, version: &Behaviour) -> String {
     if version.remedies != FailoverRemedySet::NONE {
         text.push('\n');
         text.push_str(&remedies::text_of_version(out, version));
+    }
+
+    text.push_str("\nIts hand-over, as a rule that a scenario can state:\n  rule:\n");
+    for line in version.hand_over_rule().lines() {
+        text.push_str(&format!("    {line}\n"));
     }
 
     text.push_str("\nA command passes these gates, in this order:\n");

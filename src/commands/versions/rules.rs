@@ -2,8 +2,8 @@
 
 use rebound_sim::valkey::{
     Behaviour, DemotionTiming, ElectionDelayRule, EmptyReplStreamRule, FailoverTargetRedirectRule,
-    FailureReportCountRule, Gate, GossipSelectionRule, HandOverDualChannelRule, LostElectionRule,
-    PostponedUnblockRule, PromotionRetryRule, RdbDownloadMode, RedirectDuringFailover,
+    FailureReportCountRule, Gate, GossipSelectionRule, HandOverDualChannelRule, HandOverRule,
+    LostElectionRule, PostponedUnblockRule, PromotionRetryRule, RdbDownloadMode,
     RedirectEpochSupport, RedirectInMulti, RedirectLoopGuard, RoleBroadcastTiming,
     RoleChangeUnblockRule, StalePacketRule, VersionRuleAccessor, VoteRefusalCountRule,
 };
@@ -336,6 +336,9 @@ pub(super) const CLUSTER: &[VersionRuleRow] = &[
     rule("SETSLOT postponed", "pause postpones SETSLOT", |b| {
         yes_or_no(b.cluster.replicates_setslot)
     }),
+    rule("SETSLOT to itself", "SETSLOT to itself refused", |b| {
+        yes_or_no(b.cluster.setslot_refuses_myself)
+    }),
     rule("new shard saved", "new shard saves nodes.conf", |b| {
         yes_or_no(b.cluster.saves_new_shard)
     }),
@@ -393,9 +396,9 @@ pub(super) fn while_in_progress(version: &Behaviour) -> &'static str {
         return "-";
     }
     match version.while_in_progress {
-        RedirectDuringFailover::Redirect => "redirect",
-        RedirectDuringFailover::FallThrough => "go on",
-        RedirectDuringFailover::Postpone => "postpone",
+        HandOverRule::MERGED => "postpone",
+        HandOverRule::STATE_CHECK => "go on",
+        _ => "redirect",
     }
 }
 

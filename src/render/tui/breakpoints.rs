@@ -121,6 +121,7 @@ impl TraceBreakpoint {
             (TraceBreakpoint::Gate(wanted), Event::Node(_, ServerEvent::Gate { verdict, .. })) => {
                 match verdict {
                     GateVerdict::Passed => false,
+                    GateVerdict::Forwarded { .. } => wanted == Gate::StatedRule,
                     GateVerdict::Redirected(gate, _)
                     | GateVerdict::Postponed(gate)
                     | GateVerdict::Rejected(gate, _) => gate == wanted,

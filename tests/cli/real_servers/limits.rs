@@ -46,6 +46,18 @@ fn a_server_has_the_same_trace_with_limited_virtual_memory() {
 }
 
 #[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_server_refuses_a_stated_rule() {
+    let run = format!(
+        "run clean-failover --set 'rule=after: forward' --server {:?}",
+        server("9.1.0")
+    );
+    let [report, refusal] = outputs(&Workspace::new(), "", &run);
+    assert_eq!(report, "");
+    assert_has(&refusal, &["a proposal that no real server has"]);
+}
+
+#[test]
 fn a_program_has_the_same_addresses_with_limited_virtual_memory() {
     let workspace = Workspace::new();
     workspace.write("probe.sh", "cat /proc/self/maps; echo done");

@@ -4,7 +4,7 @@ use rebound_engine::Duration;
 use rebound_net::{ConnectFailure, HostId};
 use rebound_sim::client::{ClientEvent, CommandOutcome, Context, Effect, Input, ReadResult};
 use rebound_sim::results::CheckId;
-use rebound_sim::valkey::{CommandKind, Message, StoredValue};
+use rebound_sim::valkey::{Command, CommandKind, Message, StoredValue};
 
 use crate::transition::TransitionExecutor;
 use crate::wire::{ConnectionDirection, ConnectionOpener};
@@ -148,6 +148,19 @@ impl TransitionExecutor<'_> {
             | ClientEvent::Element { .. }
             | ClientEvent::Heard { .. }
             | ClientEvent::SubscriptionLost { .. } => {}
+        }
+    }
+
+    /// Records a violation of `bounce` if `message` begins a forward beyond the limit. Its connection
+    /// then carries nothing, because the command could circle forever.
+    pub(crate) fn check_forward(&mut self, wire: usize, message: Message) {
+        if let Message::Request(request) = message
+            && let Command::ForwardedFor { client, hops, .. } = request.command
+            && u32::from(hops) > self.scenario.plan.checks.bounce.max_hops
+        {
+            self.state.broken.add(CheckId::Bounce);
+            self.state.wires[wire].cut = true;
+            self.retire_client((client.0 - self.state.nodes.len() as u32) as u8);
         }
     }
 

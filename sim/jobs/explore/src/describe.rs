@@ -124,7 +124,7 @@ impl UntimedScenario {
             index: 0,
             generation: 0,
         };
-        let event = match wire.peek(direction) {
+        let event = match wire.peek_past_header(direction) {
             Some(InFlightPayload::Message(message)) => TcpEvent::Delivered {
                 conn,
                 from,

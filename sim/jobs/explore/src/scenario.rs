@@ -6,7 +6,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientSpec, WorkloadPace};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Action, ActionTarget, Plan, StepTiming, TimelineStep, UntimedForm};
-use rebound_sim::valkey::{Addr, Behaviour, Command, NodeId};
+use rebound_sim::valkey::{Addr, Behaviour, Command, HandOverRule, NodeId};
 use rebound_sim::world::client_specs;
 
 use crate::bounds::ExplorationBounds;
@@ -124,6 +124,13 @@ impl UntimedScenario {
         if !self.plan.faults.specs.is_empty() {
             left_out
                 .push("optional faults: use --losses, --crashes and --waits instead".to_owned());
+        }
+        let rule = self.plan.stated_rule();
+        if self.bounds.waits == 0 && rule.is_some_and(HandOverRule::has_hold_limit) {
+            left_out.push(
+                "the limit of the rule's hold, while a message is in flight: add --waits 1"
+                    .to_owned(),
+            );
         }
         left_out
     }

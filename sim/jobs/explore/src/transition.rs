@@ -259,6 +259,7 @@ impl TransitionExecutor<'_> {
                 if let Some(wire) = self.conn_opened_by(ConnectionOpener::Node(node, link))
                     && !self.absorb_repeated_ack(wire, message)
                 {
+                    self.check_forward(wire, message);
                     self.send(wire, ConnectionDirection::Forward, message);
                 }
             }

@@ -123,6 +123,21 @@ impl ExploredConnectionState {
         Some(self.queues[direction as usize].first()?.payload)
     }
 
+    /// Like [`peek`](Self::peek), but returns a forwarded command instead of its header.
+    pub(crate) fn peek_past_header(
+        &self,
+        direction: ConnectionDirection,
+    ) -> Option<InFlightPayload> {
+        let is_header = |payload: &InFlightPayload| {
+            matches!(payload, InFlightPayload::Message(Message::Request(request))
+                if matches!(request.command, Command::ForwardedFor { .. }))
+        };
+        let mut payloads = self.queues[direction as usize]
+            .iter()
+            .map(|item| item.payload);
+        payloads.find(|payload| !is_header(payload))
+    }
+
     /// Returns whether anything is in flight.
     pub(crate) fn is_busy(&self) -> bool {
         self.queues.iter().any(|direction| !direction.is_empty())
@@ -141,8 +156,8 @@ impl ExploredConnectionState {
         };
         match (message, self.opener) {
             (Message::Request(request), _) => is_handshake(request.command),
-            (Message::Reply { reply, .. }, ConnectionOpener::Node(..)) => {
-                matches!(reply, Reply::Ok | Reply::Pong)
+            (Message::Reply { tag, reply }, ConnectionOpener::Node(..)) => {
+                tag == GREETING && matches!(reply, Reply::Ok | Reply::Pong)
             }
             (Message::Reply { tag, .. }, ConnectionOpener::Client(..)) => tag == GREETING,
             (_, _) => false,
@@ -157,7 +172,7 @@ impl ExploredConnectionState {
     }
 }
 
-/// The tag of a client's handshake command.
+/// The tag of a handshake command.
 const GREETING: RequestTag = RequestTag::own(0);
 
 fn is_handshake(command: Command) -> bool {

@@ -51,9 +51,8 @@ fn suspected_access_setting(plan: &Plan, report: &RunReport) -> Option<String> {
 
 /// Returns the warnings that follow from the scenario and its programs.
 pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
-    let mut warnings: Vec<_> = model_limits::warning(plan, versions.simulated)
-        .into_iter()
-        .collect();
+    let mut warnings: Vec<_> = proposal(plan).into_iter().collect();
+    warnings.extend(model_limits::warning(plan, versions.simulated));
     warnings.extend(ignored_sentinels(plan));
     warnings.extend(programs::warnings(&plan.program_reports()));
     // Real servers have their own versions, whatever the scenario names.
@@ -66,6 +65,13 @@ pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> 
     }
     warnings.extend(substituted_versions(plan, versions));
     warnings
+}
+
+/// Says that the scenario's stated rule is a proposal, if it has one.
+pub fn proposal(plan: &Plan) -> Option<String> {
+    let warning = "A stated rule is a proposal: it runs only on the model, and was not compared \
+                   with a real server.";
+    plan.stated_rule().map(|_| warning.to_owned())
 }
 
 /// Returns a warning for each preset whose unverified values may have shaped the result.
@@ -230,7 +236,7 @@ fn used_parameters(
             "MASTERDOWN" => &["on_masterdown", "on_transient"],
             "UNBLOCKED" => &["on_transient"],
             "CLUSTERDOWN" => &["cluster.on_clusterdown"],
-            "TRYAGAIN" => &["cluster.on_tryagain"],
+            "TRYAGAIN" => &["cluster.on_tryagain", "on_tryagain"],
             "REDIRECT" => &["max_redirects", "redirect_deadline"],
             "TIMEOUT" => &["command_timeout", "on_timeout", "timeout_resends"],
             "DISCONNECTED" => &["on_disconnect", "timeout_resends"],

@@ -135,6 +135,8 @@ fn action_for_reply(spec: &ClientSpec, kind: ErrorKind) -> ErrorAction {
         policy.on_loading.unwrap_or(policy.on_transient)
     } else if kind == ErrorKind::Unblocked {
         policy.on_transient
+    } else if kind == ErrorKind::RuleTryAgain {
+        policy.on_tryagain.unwrap_or(ErrorAction::Surface)
     } else {
         ErrorAction::Surface
     }

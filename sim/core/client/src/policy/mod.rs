@@ -141,6 +141,10 @@ pub struct Policy {
     /// The response to `-NOREPLICAS`.
     #[serde(default)]
     pub on_noreplicas: ErrorAction,
+    /// The response to `-TRYAGAIN` outside a cluster, which only a stated rule gives; `null` to
+    /// surface it.
+    #[serde(default)]
+    pub on_tryagain: Option<ErrorAction>,
     /// The response to a lost connection or a failed connection attempt.
     #[serde(default)]
     pub on_disconnect: DisconnectAction,

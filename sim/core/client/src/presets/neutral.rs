@@ -171,6 +171,7 @@ pub(super) fn warm_policy() -> Policy {
         on_transient: retry(10, Backoff::constant(Duration::millis(100))),
         on_loading: None,
         on_masterdown: None,
+        on_tryagain: None,
         on_noreplicas: ErrorAction::Surface,
         on_disconnect: DisconnectAction::Redial,
         refresh: None,

@@ -136,6 +136,7 @@ fn is_off(policy: &Policy, name: &str) -> bool {
         "max_transaction_redirects" => policy.max_transaction_redirects.is_none(),
         "on_loading" => policy.on_loading.is_none(),
         "on_masterdown" => policy.on_masterdown.is_none(),
+        "on_tryagain" => policy.on_tryagain.is_none() || cluster.is_some(),
         "refresh" => policy.refresh.is_none(),
         "resend_delay" => policy.resend_delay == Backoff::NONE,
         "retry_budget" => policy.retry_budget.is_none(),

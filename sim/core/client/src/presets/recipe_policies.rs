@@ -155,6 +155,7 @@ pub(super) fn go_redis(defaults: Policy) -> Policy {
     policy.on_readonly = ErrorAction::Leave;
     policy.on_loading = None;
     policy.on_masterdown = None;
+    policy.on_tryagain = None;
     policy.on_noreplicas = ErrorAction::Surface;
     policy
 }

@@ -161,7 +161,7 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
         "BaseConnectionHandler.java:86-87: capa",
         "RedisExecutor.java:599-671: redirect scope max_redirects redirect_delay",
         "RedisExecutor.java:635-647: retry_budget on_readonly on_loading on_masterdown",
-        "RedisExecutor.java:635-647: on_noreplicas",
+        "RedisExecutor.java:635-647: on_noreplicas on_tryagain",
         "RedisExecutor.java:467-483: resend_delay",
         "BaseConfig.java:51-67: dial_timeout command_timeout dial_attempts dial_backoff",
         "BaseConfig.java:51-67: timeout_resends",
@@ -371,6 +371,7 @@ pub(super) fn redisson() -> Policy {
         on_transient: ErrorAction::Surface,
         on_loading: Some(retry),
         on_masterdown: Some(retry),
+        on_tryagain: Some(retry),
         on_noreplicas: retry,
         ..warm_policy()
     }

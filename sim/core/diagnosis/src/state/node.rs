@@ -81,7 +81,7 @@ pub(crate) enum ProcessState {
 pub(super) fn closed_gate(verdict: GateVerdict) -> Option<Gate> {
     match verdict {
         GateVerdict::Postponed(gate) | GateVerdict::Rejected(gate, _) => Some(gate),
-        GateVerdict::Passed | GateVerdict::Redirected(..) => None,
+        GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Forwarded { .. } => None,
     }
 }
 

@@ -73,9 +73,9 @@ impl Refusals {
             Event::Net(TcpEvent::Delivered {
                 from,
                 to,
-                message: Message::Reply { reply, .. },
+                message: Message::Reply { tag, reply },
                 ..
-            }) => {
+            }) if tag.number().is_none() => {
                 self.syncs
                     .entry((to, from))
                     .and_modify(|attempts| attempts.add_reply(reply));

@@ -203,7 +203,10 @@ impl DeploymentState {
                 verdict,
                 ..
             } => node.on_gate(peer, command, verdict),
-            ServerEvent::Released { .. } => {
+            ServerEvent::Released {
+                peer: Some(peer), ..
+            } => node.drop_postponed(peer),
+            ServerEvent::Released { peer: None, .. } => {
                 // A command that is postponed again gets a new gate record.
                 node.held.clear();
                 node.write_gate = None;

@@ -54,7 +54,7 @@ impl Check for BounceCheck {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         let Event::Client(
             client,

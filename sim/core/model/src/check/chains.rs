@@ -11,7 +11,7 @@ use rebound_scenario::results::BounceCounts;
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::external_clients::RecordedClients;
 use rebound_scenario::scenario::wire_evidence::HopRoute;
-use rebound_server::valkey::CommandKind;
+use rebound_server::valkey::{CommandKind, GateVerdict, ServerEvent};
 
 /// The redirects of one command.
 #[derive(Debug)]
@@ -156,6 +156,21 @@ impl RedirectChains {
             | Event::Node(..)
             | Event::Sentinel { .. }
             | Event::Fault { .. } => {}
+        }
+    }
+
+    /// Counts the bounces of a forwarded command. Its forwards are a chain of their own.
+    #[cold]
+    pub(super) fn count_forward(&mut self, plan: &Plan, event: &Event) {
+        if let Event::Node(_, ServerEvent::Gate { peer, verdict, .. }) = *event
+            && let GateVerdict::Forwarded { hops, .. } = verdict
+            && let Some(client) = plan.client_at(peer)
+        {
+            let [before, bounces] =
+                [hops - 1, hops].map(|hops| bounces_among(hops.into(), self.max_hops, 0));
+            self.bounces.total += bounces - before;
+            self.bounces.max = self.bounces.max.max(bounces);
+            self.flagged_clients[client.0 as usize] |= bounces > 0;
         }
     }
 

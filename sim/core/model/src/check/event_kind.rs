@@ -15,6 +15,8 @@ pub(crate) enum EventKind {
     Gate,
     /// A node redirected a request.
     RedirectGate,
+    /// A node forwarded a request.
+    ForwardGate,
     /// A node rejected a request, except with `READONLY`.
     ErrorGate,
     /// A replica rejected a request with `READONLY`.
@@ -76,6 +78,7 @@ impl EventKind {
                 GateVerdict::Redirected(..) => EventKind::RedirectGate,
                 GateVerdict::Rejected(Gate::ReadOnlyReplica, _) => EventKind::ReadOnlyGate,
                 GateVerdict::Rejected(..) => EventKind::ErrorGate,
+                GateVerdict::Forwarded { .. } => EventKind::ForwardGate,
             },
             ServerEvent::Role { .. } | ServerEvent::Failover { .. } | ServerEvent::Cluster(_) => {
                 EventKind::Nodes

@@ -13,6 +13,7 @@ mod elections;
 mod error_surfaced;
 mod event_kind;
 mod false_quorum;
+mod forwards;
 mod history;
 mod inconsistent_slots;
 mod linearizability;
@@ -487,6 +488,7 @@ impl CheckState {
         EventKind::Control,
         EventKind::Process,
         EventKind::ErrorGate,
+        EventKind::ForwardGate,
         EventKind::Hop,
         EventKind::Ended,
     ]);
@@ -551,6 +553,7 @@ impl CheckState {
             }
             EventKind::Process => self.role_log.observe(now, event),
             EventKind::RedirectGate => self.transactions.on_redirect(&self.plan, event),
+            EventKind::ForwardGate => self.chains.count_forward(&self.plan, event),
             EventKind::Hop => {
                 self.chains.observe(now, event);
                 self.transactions.on_progress(event);

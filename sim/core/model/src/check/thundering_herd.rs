@@ -18,6 +18,7 @@ impl Check for ThunderingHerdCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
         EventKind::Gate,
         EventKind::RedirectGate,
+        EventKind::ForwardGate,
         EventKind::ErrorGate,
         EventKind::ReadOnlyGate,
     ]);

@@ -179,7 +179,10 @@ impl ClientMetrics {
                 self.on_pop_executed(now, peer, (number, command), node);
             }
             GateVerdict::Postponed(_) => self.on_postponed(now, peer, (number, command)),
-            GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {}
+            GateVerdict::Passed
+            | GateVerdict::Redirected(..)
+            | GateVerdict::Rejected(..)
+            | GateVerdict::Forwarded { .. } => {}
         }
     }
 
@@ -374,9 +377,17 @@ impl ClientMetrics {
     pub(super) fn replace_outages(&mut self, client: ClientId, observed: &[ClientOutage]) {
         let trackers = &mut self.clients[client.0 as usize].outages_by_kind;
         trackers.iter_mut().for_each(ClientOutageTracker::reset);
-        for outage in observed.iter().filter(|outage| outage.client == client) {
+
+        let own = observed.iter().filter(|outage| outage.client == client);
+        let mut of_writes = own
+            .clone()
+            .filter(|outage| outage.kind == ReadOrWrite::Write);
+        trackers[ReadOrWrite::Write as usize].only_reads =
+            of_writes.all(|outage| outage.only_reads);
+
+        for outage in own {
             let tracker = &mut trackers[outage.kind as usize];
-            if outage.of_consumer || outage.only_like.is_some() {
+            if outage.of_consumer || outage.only_like.is_some() || outage.last_served_at.is_some() {
                 tracker.of_parts.push(*outage);
             } else {
                 tracker.add_period(outage.shard, [outage.since, outage.until], outage.has_ended);

@@ -24,6 +24,7 @@ mod dispatch;
 mod event;
 mod external_clients;
 mod faults;
+mod hand_overs;
 mod harm;
 mod inspection;
 mod lifecycle;

@@ -9,8 +9,8 @@ use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::scenario::{DisplayNames, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{
-    ClusterEvent, ClusterHealth, ErrorKind, FailoverEnd, Message, NodeId, ReplOp, Reply, Role,
-    ServerEvent,
+    ClusterEvent, ClusterHealth, ErrorKind, FailoverEnd, GateVerdict, Message, NodeId, ReplOp,
+    Reply, Role, ServerEvent,
 };
 
 /// The records of a run that findings refer to.
@@ -51,7 +51,10 @@ impl Sink for Seen {
             }
             Event::Net(TcpEvent::Dialled { .. }) => true,
             Event::Net(_) => false,
-            Event::Node(_, ServerEvent::Gate { .. } | ServerEvent::Released { .. }) => false,
+            Event::Node(_, ServerEvent::Gate { verdict, .. }) => {
+                matches!(verdict, GateVerdict::Forwarded { .. })
+            }
+            Event::Node(_, ServerEvent::Released { .. }) => false,
             Event::Node(..) | Event::Client(..) | Event::Fault { .. } | Event::Sentinel { .. } => {
                 true
             }

@@ -56,8 +56,9 @@ pub use real_servers::{RealServersReport, can_judge};
 pub use recurrence::Recurrence;
 pub use resyncs::ResyncCounts;
 pub use run::{
-    BounceCounts, BouncedClient, ClientCounts, CommandCounts, Finding, FindingsOfCause, MODEL,
-    RedirectChainHop, RedirectCounts, RedirectEndpoints, RunReport, Verdict, WriteCounts,
+    BounceCounts, BouncedClient, ClientCounts, CommandCounts, Finding, FindingsOfCause,
+    HandOverCounts, MODEL, RedirectChainHop, RedirectCounts, RedirectEndpoints, RunReport, Verdict,
+    WriteCounts,
 };
 pub use service::{
     ClientGroupReport, ClientGroupTally, LatencyAndOutageReport, LatencyAndOutageTally, ReadOrWrite,

@@ -70,6 +70,10 @@ pub struct RunReport {
     /// as `clusters of 9.2`. Missing if all were compared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<String>,
+    /// The rule that the scenario states, which is a proposal that no release has. Missing if there
+    /// is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stated_rule: Option<String>,
     /// The binaries, if the servers were real.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub real_servers: Option<super::RealServersReport>,
@@ -108,6 +112,10 @@ pub struct RunReport {
     pub hops: RedirectCounts,
     /// The redirects of each bounced command after its first.
     pub bounces: BounceCounts,
+    /// The hand-overs, and the requests that met them. Missing if there was no hand-over, or a
+    /// stored report lacks them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hand_overs: Option<HandOverCounts>,
     /// Errors that reached applications, by code.
     pub errors: BTreeMap<String, u64>,
     /// The latencies, outages and errors of each client group, in the scenario's order.
@@ -208,6 +216,27 @@ pub struct WriteCounts {
     pub lost: u64,
     /// Writes that were executed twice because a client retried them.
     pub duplicated: u64,
+}
+
+/// Counts of the hand-overs of `FAILOVER`, and of the requests that met them.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HandOverCounts {
+    /// All hand-overs.
+    pub total: u64,
+    /// The hand-overs that at least one request met.
+    pub met: u64,
+    /// The commands that reached the old primary during a hand-over, or its target before the
+    /// promotion. A command counts once for each hand-over.
+    pub requests: u64,
+}
+
+impl HandOverCounts {
+    pub(crate) fn add(&mut self, others: HandOverCounts) {
+        self.total += others.total;
+        self.met += others.met;
+        self.requests += others.requests;
+    }
 }
 
 /// Redirects of a run.

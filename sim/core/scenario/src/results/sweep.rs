@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 use super::cause::{CauseSummary, Causes};
 use super::detail::SweepDetailReport;
 use super::resyncs::ResyncCounts;
-use super::run::{BounceCounts, ClientCounts, CommandCounts, RedirectCounts, WriteCounts};
+use super::run::{
+    BounceCounts, ClientCounts, CommandCounts, HandOverCounts, RedirectCounts, WriteCounts,
+};
 use super::service::ClientGroupReport;
 use super::steps::{BudgetExhaustion, StepSweepSummary};
 use super::{CheckId, NotableRuns, OwnerTally};
@@ -41,6 +43,10 @@ pub struct SweepReport {
     /// as `clusters of 9.2`. Missing if all were compared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<String>,
+    /// The rule that the scenario states, which is a proposal that no release has. Missing if there
+    /// is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stated_rule: Option<String>,
     /// The server binaries, if the nodes were real.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub real_servers: Option<super::RealServersReport>,
@@ -84,6 +90,10 @@ pub struct SweepReport {
     pub hops: RedirectCounts,
     /// The redirects of each bounced command after its first.
     pub bounces: BounceCounts,
+    /// The hand-overs of all runs, and the requests that met them. Missing if there was no
+    /// hand-over, or an earlier release ran some of the seeds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hand_overs: Option<HandOverCounts>,
     /// Logical commands.
     pub commands: CommandCounts,
     /// Clients of all runs.

@@ -12,8 +12,8 @@ use super::cause::TalliesByCause;
 use super::detail::{LogScaleHistogram, SweepDetailTally};
 use super::resyncs::ResyncCounts;
 use super::run::{
-    BounceCounts, ClientCounts, CommandCounts, MODEL, RedirectCounts, RunReport, Verdict,
-    WriteCounts,
+    BounceCounts, ClientCounts, CommandCounts, HandOverCounts, MODEL, RedirectCounts, RunReport,
+    Verdict, WriteCounts,
 };
 use super::service::{ClientGroupTally, ReadOrWrite};
 use super::steps::{BudgetExhaustion, StepSweepSummary};
@@ -73,6 +73,13 @@ pub struct SweepTally {
     owners: OwnerTally,
     #[serde(default, skip_serializing_if = "NotableRuns::is_empty")]
     notable: NotableRuns,
+    #[serde(default)]
+    hand_overs: HandOverCounts,
+    /// The runs that `hand_overs` covers. Those of an earlier release's checkpoint are not among them.
+    #[serde(default)]
+    runs_with_counted_hand_overs: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    stated_rule: Option<String>,
 }
 
 /// A seed and the hash of its run's trace.
@@ -144,6 +151,9 @@ impl SweepTally {
         StepSweepSummary::add_run(&mut self.steps, seed, &run.steps);
         self.add_limits(run.stopped.clone(), &run.checks_off);
         self.add_hops(&run.hops, &run.bounces);
+        self.hand_overs.add(run.hand_overs.unwrap_or_default());
+        self.runs_with_counted_hand_overs += 1;
+        self.stated_rule.clone_from(&run.stated_rule);
         self.commands.add(&run.commands);
         self.add_clients(&run.clients, &run.errors);
         self.add_resyncs(&run.resyncs);
@@ -186,6 +196,9 @@ impl SweepTally {
         StepSweepSummary::merge_all(&mut self.steps, other.steps);
         self.add_limits(other.stopped, &other.checks_off);
         self.add_hops(&other.hops, &other.bounces);
+        self.hand_overs.add(other.hand_overs);
+        self.runs_with_counted_hand_overs += other.runs_with_counted_hand_overs;
+        self.stated_rule = self.stated_rule.take().or(other.stated_rule);
         self.commands.add(&other.commands);
         self.add_clients(&other.clients, &other.errors);
         self.add_groups(&other.groups);
@@ -323,6 +336,7 @@ impl SweepTally {
         } else {
             NotableRuns::default()
         };
+        let has_hand_overs = self.runs_with_counted_hand_overs == done && self.hand_overs.total > 0;
 
         SweepReport {
             schema: SweepReport::SCHEMA.to_owned(),
@@ -332,6 +346,7 @@ impl SweepTally {
             scenario_hash: of.scenario_hash,
             version: of.version.to_owned(),
             not_compared: of.not_compared,
+            stated_rule: self.stated_rule.clone(),
             real_servers: None,
             model: MODEL.to_owned(),
             seeds: SweepSeedCoverage {
@@ -364,6 +379,7 @@ impl SweepTally {
             causes: self.causes.report(),
             hops: self.hops.clone(),
             bounces: self.bounces.clone(),
+            hand_overs: has_hand_overs.then_some(self.hand_overs),
             commands: self.commands.clone(),
             clients: self.clients.clone(),
             errors: self.errors.clone(),
@@ -563,6 +579,8 @@ mod tests {
             calls: None,
             lost_messages: Vec::new(),
             bounced_clients: None,
+            stated_rule: None,
+            hand_overs: None,
             harm: None,
             findings: Vec::new(),
             findings_total: counted.collect(),

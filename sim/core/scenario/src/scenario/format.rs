@@ -4,6 +4,8 @@
 //! misspelt fault would otherwise be ignored and the scenario would test nothing. The doc comments
 //! become the schema's descriptions.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -77,6 +79,12 @@ pub struct ScenarioFile {
     pub live: bool,
     /// The servers' version, with any remedies. Default `9.1`.
     pub version: Option<VersionName>,
+    /// A proposal for what the servers do with commands around the hand-over of `FAILOVER`: a rule,
+    /// or the name of one in `rules` or of a version. Default `none`.
+    pub rule: Option<RuleSpec>,
+    /// Rules by name, for `rule`, `--set rule=NAME` and `--vary rule=A,B`.
+    #[serde(default)]
+    pub rules: BTreeMap<String, RuleSpec>,
     /// The servers: 1 to 2,000. Optional with `cluster.shards`.
     pub nodes: Vec<NodeSection>,
     /// Allows more than one node without `replica_of`. Default false, since that is mostly a
@@ -166,6 +174,18 @@ impl ScenarioFile {
     pub fn sentinel_version_name(&self) -> Option<&str> {
         Some(&self.sentinel.as_ref()?.version.as_ref()?.name)
     }
+}
+
+/// A mapping from cases to actions, such as `{"hand-over writes": "hold 200ms then error TRYAGAIN"}`,
+/// or the same as one line with semicolons. A case is `hand-over`, `after` or `target`, then
+/// optionally `reads` or `writes`, then optionally `capable` or `plain`. An action is `redirect`,
+/// `serve`, `error CODE`, `forward`, `hold` or `hold DURATION then ACTION`.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(transparent)]
+pub struct RuleSpec(#[schemars(schema_with = "rule_schema")] pub serde_json::Value);
+
+fn rule_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({"type": ["string", "object"], "additionalProperties": {"type": "string"}})
 }
 
 /// The settings of a cluster.

@@ -19,6 +19,13 @@ pub enum GateVerdict {
     Postponed(Gate),
     /// The gate rejected the command with this error.
     Rejected(Gate, ErrorKind),
+    /// The stated rule forwarded the command to another node.
+    Forwarded {
+        /// The node's primary.
+        to: Addr,
+        /// The number of times in a row that the command has been forwarded, including this one.
+        hops: u16,
+    },
 }
 
 hashed!(
@@ -27,6 +34,7 @@ hashed!(
         Redirected(gate, addr),
         Postponed(gate),
         Rejected(gate, error),
+        Forwarded { to, hops },
     }
 );
 
@@ -498,6 +506,8 @@ pub enum ServerEvent {
     Released {
         /// The number of commands.
         commands: u32,
+        /// The client whose hold has reached its limit, or `None` if all clients are released.
+        peer: Option<HostId>,
     },
     /// The node's role, link state or replication ID changed.
     Role {
@@ -565,7 +575,7 @@ pub enum ServerEvent {
 
 hashed!(enum ServerEvent {
     Gate { peer, command, belief, verdict, number },
-    Released { commands },
+    Released { commands; not peer = None },
     Role { role, link, replid, offset, primary; not claim = None },
     Failover { state, how, target },
     Operator { command, reply; not claim = None },

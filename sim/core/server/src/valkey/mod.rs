@@ -77,9 +77,13 @@ pub use version::{
     ErrorWording, FailoverRemedySet, FailoverTargetRedirectRule, FailureReportCountRule, Gate,
     GossipSelectionRule, HandOverDualChannelRule, InjectedDefect, LegacyRedisRules,
     LostElectionRule, OpaqueServerBinaries, PostponedUnblockRule, PromotionCheck,
-    PromotionRetryRule, RdbDownloadMode, RedirectDuringFailover, RedirectEpochSupport,
-    RedirectInMulti, RedirectLoopGuard, Remedy, RemedyTargetRule, RoleBroadcastTiming,
-    RoleChangeUnblockRule, ServerBuild, StalePacketRule, VERSIONS, VersionNameError,
-    VersionRuleAccessor, VoteRefusalCountRule, binaries_missing, defect_named, version_named,
+    PromotionRetryRule, RdbDownloadMode, RedirectEpochSupport, RedirectInMulti, RedirectLoopGuard,
+    Remedy, RemedyTargetRule, RoleBroadcastTiming, RoleChangeUnblockRule, ServerBuild,
+    StalePacketRule, VERSIONS, VersionNameError, VersionRuleAccessor, VoteRefusalCountRule,
+    binaries_missing, defect_named, version_named,
+};
+pub use version::{
+    HandOverRule, RuleAccess, RuleAction, RuleCase, RuleClients, RuleMoment, RuleResponse,
+    RuleSelector,
 };
 pub use version::{is_newer_than_model, nearest_version};

@@ -39,6 +39,8 @@ pub(super) fn is_reconfiguration(command: Command) -> bool {
 /// been a primary or had its link up.
 fn between_nodes(message: Message, from_unlinked: bool, to_unlinked: bool) -> (StoryKind, bool) {
     match message {
+        // A forwarded command, or its reply.
+        _ if message.number().is_some() => (StoryKind::Message, false),
         Message::Request(request) => {
             if let Command::Psync { failover, .. } = request.command {
                 (StoryKind::Handshake, !failover && from_unlinked)

@@ -62,6 +62,8 @@ fn report() -> RunReport {
         calls: None,
         lost_messages: Vec::new(),
         bounced_clients: None,
+        stated_rule: None,
+        hand_overs: None,
         harm: None,
     }
 }
@@ -302,7 +304,10 @@ fn a_slow_message_has_a_departure_and_an_arrival_row() {
         let sent_at = fixture.send(conn(0), (APP, OLD), set(0));
         fixture.record(Event::Node(
             NodeId(1),
-            ServerEvent::Released { commands: 2 },
+            ServerEvent::Released {
+                commands: 2,
+                peer: None,
+            },
         ));
         fixture.at = Time(400_000_000);
         fixture.record(Event::Net(TcpEvent::Delivered {

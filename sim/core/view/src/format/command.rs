@@ -61,6 +61,7 @@ fn describe_special(command: Command, names: DisplayNames<'_>) -> Option<String>
             let port = names.addresses().entry(addr).port;
             format!("REPLCONF listening-port {port}")
         }
+        Command::ForwardedFor { hops, .. } => format!("the header of forward {hops}"),
         Command::ReplConfCapa => "REPLCONF capa eof capa psync2".to_owned(),
         Command::ReplConfVersion | Command::ReplConfRdbVersion(_) => "REPLCONF version".to_owned(),
         Command::ReplConfCapaDualChannel => {

@@ -167,6 +167,13 @@ impl TrackedCommand {
             CommandStatus::Rejected(node, gate) => {
                 format!("rejected by {} ({})", names.node(node), gate.name())
             }
+            CommandStatus::Forwarded(node, to) => {
+                format!(
+                    "forwarded by {} to {}",
+                    names.node(node),
+                    names.listener(to)
+                )
+            }
             CommandStatus::Follows(from, to) => format!(
                 "follows a redirect of {} to {}",
                 names.node(from),

@@ -31,6 +31,7 @@ pub(crate) enum CommandStatus {
     Postponed(NodeId, Gate),
     Redirected(NodeId, Gate, Addr),
     Rejected(NodeId, Gate),
+    Forwarded(NodeId, Addr),
     /// The client follows a redirect.
     Follows(NodeId, Addr),
     /// A real client sends the command to this address, which the redirect did not name.
@@ -42,7 +43,7 @@ pub(crate) enum CommandStatus {
 /// The reason that a command is at a server's gates.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum CommandAttemptKind {
-    /// The command is new, or the client followed a redirect.
+    /// The command is new, or was redirected or forwarded.
     First,
     /// The client resent the command.
     Again,
@@ -123,7 +124,7 @@ impl TrackedCommand {
             CommandAttemptKind::Resumed
         } else if self.kind != kind {
             CommandAttemptKind::Part
-        } else if self.attempts > self.hops {
+        } else if self.attempts > self.hops && !matches!(self.now, CommandStatus::Forwarded(..)) {
             CommandAttemptKind::Again
         } else {
             CommandAttemptKind::First
@@ -141,11 +142,15 @@ impl TrackedCommand {
             GateVerdict::Postponed(gate) => CommandStatus::Postponed(node, gate),
             GateVerdict::Redirected(gate, to) => CommandStatus::Redirected(node, gate, to),
             GateVerdict::Rejected(gate, _) => CommandStatus::Rejected(node, gate),
+            GateVerdict::Forwarded { to, .. } => CommandStatus::Forwarded(node, to),
         };
 
         match verdict {
             GateVerdict::Postponed(_) => self.postponed = true,
-            GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {
+            GateVerdict::Passed
+            | GateVerdict::Redirected(..)
+            | GateVerdict::Rejected(..)
+            | GateVerdict::Forwarded { .. } => {
                 self.decisions.push_back((node, record));
             }
         }

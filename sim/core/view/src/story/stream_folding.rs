@@ -200,7 +200,10 @@ impl RepeatedEventCondenser {
                 StoryFoldDecision::Omit
             }
             (
-                GateVerdict::Redirected(..) | GateVerdict::Postponed(_) | GateVerdict::Rejected(..),
+                GateVerdict::Redirected(..)
+                | GateVerdict::Postponed(_)
+                | GateVerdict::Rejected(..)
+                | GateVerdict::Forwarded { .. },
                 _,
             ) => StoryFoldDecision::Show,
         }

@@ -558,7 +558,13 @@ fn postponed_commands_are_followed() {
             postponed(Gate::ClientPause),
             waiting,
         ),
-        Event::Node(OLD, ServerEvent::Released { commands: 1 }),
+        Event::Node(
+            OLD,
+            ServerEvent::Released {
+                commands: 1,
+                peer: None,
+            },
+        ),
         gate(
             OLD,
             (0, CommandKind::Set),

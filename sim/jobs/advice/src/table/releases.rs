@@ -3,8 +3,8 @@
 
 use rebound_sim::results::Cause;
 use rebound_sim::valkey::{
-    Base, Command, RedirectDuringFailover, RedirectInMulti, Remedy as ProposedRule,
-    RoleBroadcastTiming, RoleChangeUnblockRule,
+    Base, Command, HandOverRule, RedirectInMulti, Remedy as ProposedRule, RoleBroadcastTiming,
+    RoleChangeUnblockRule,
 };
 
 use super::ROW;
@@ -31,9 +31,7 @@ pub(super) const ROWS: &[Remedy] = &[
         name: "upgrade-to-hold-commands",
         // The old primary knows that its target is still a replica, so it should not redirect.
         causes: &[Finding(Cause::HandOver)],
-        edit: Edit::Upgrade(|release| {
-            release.while_in_progress == RedirectDuringFailover::Postpone
-        }),
+        edit: Edit::Upgrade(|release| release.while_in_progress == HandOverRule::MERGED),
         sentence: Fixed("Since 8.0.0, Valkey holds commands during the hand-over (PR 871)."),
         ..ROW
     },

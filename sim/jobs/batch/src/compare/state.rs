@@ -185,7 +185,7 @@ impl CompareCheckpointState {
                 plan.and_then(|plan| own_versions::of_comparison(plan, versions, &self.seeds));
             report
                 .tables
-                .push(saved.figures.harm_table(versions, &results, own));
+                .push(saved.figures.harm_table(versions, plan, &results, own));
             report.scenarios.push(results);
         }
         report

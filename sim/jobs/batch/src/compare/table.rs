@@ -249,6 +249,7 @@ impl ComparisonTallies {
     pub(super) fn harm_table(
         &self,
         versions: &[&'static Behaviour],
+        plan: Option<&Plan>,
         results: &ScenarioComparison,
         own_versions: Option<OwnVersions>,
     ) -> HarmTable {
@@ -257,7 +258,8 @@ impl ComparisonTallies {
             .enumerate()
             .map(|(index, ((column, version), results))| {
                 let is_baseline = index == 0;
-                (column.harms).report(version.name, version, results, is_baseline)
+                let rule = plan.and_then(Plan::stated_rule);
+                (column.harms).report(version.name, version, rule, results, is_baseline)
             });
         HarmTable {
             rows: rows.collect(),

@@ -253,7 +253,7 @@ fn describe_verdict(verdict: GateVerdict) -> Option<&'static str> {
     match verdict {
         GateVerdict::Passed => Some("served"),
         GateVerdict::Redirected(..) => Some("MOVED"),
-        GateVerdict::Postponed(_) => None,
+        GateVerdict::Postponed(_) | GateVerdict::Forwarded { .. } => None,
         GateVerdict::Rejected(_, error) => Some(error.code()),
     }
 }

@@ -87,8 +87,10 @@ impl ModelledServer {
                     return None;
                 };
                 // A newline only keeps the link alive while a full resync is prepared.
-                let answers_hand_over =
-                    self.server.awaits_psync_failover_reply() && *reply != Reply::NewLine;
+                let is_forwarded = message.number().is_some();
+                let answers_hand_over = self.server.awaits_psync_failover_reply()
+                    && *reply != Reply::NewLine
+                    && !is_forwarded;
                 answers_hand_over.then_some(TriggerMessage::PsyncFailoverReply)
             }
         }

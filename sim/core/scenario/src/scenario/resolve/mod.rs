@@ -49,6 +49,7 @@ use super::live_support::live_obstacles;
 use super::managed_service;
 use super::plan::{ExecutionOptions, Plan, RandomFaultsPlan};
 use super::programs::requests::RequestNames;
+use super::stated_rule;
 use super::string_or_object::VersionName;
 use rebound_engine::{Duration, ReplayFallback, RunLimits, Time};
 use serde_json::Value;
@@ -127,7 +128,11 @@ fn plan_with_phases(
 
     // The processes, their addresses and the network between them.
     let names = ScenarioNameTable::new(scenario)?;
-    let (nodes, mut addresses) = nodes::nodes(scenario)?;
+    let (mut nodes, mut addresses) = nodes::nodes(scenario)?;
+    let rule = stated_rule::resolve(scenario)?.map(Arc::new);
+    for node in &mut nodes {
+        node.config.rule.clone_from(&rule);
+    }
     let dns_targets = nodes::named(scenario, &names, &mut addresses)?;
     let cluster = cluster::cluster(scenario, &nodes)?;
     cluster::check_no_failover(scenario, &nodes, version)?;

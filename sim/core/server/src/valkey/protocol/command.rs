@@ -1,6 +1,7 @@
 //! Commands and the command table.
 
 use rebound_engine::hashed;
+use rebound_net::HostId;
 use strum::VariantArray;
 
 use super::config::ConfigSetting;
@@ -213,6 +214,16 @@ pub enum Command {
     ClusterGetKeysInSlot(HashSlot, u16),
     /// `CLUSTER COUNTKEYSINSLOT slot`
     ClusterCountKeysInSlot(HashSlot),
+    /// The origin of the commands that follow, from a node that forwards them under a stated rule.
+    /// It is never answered, and no release has it.
+    ForwardedFor {
+        /// The client's host.
+        client: HostId,
+        /// The client has the redirect capability.
+        capa: bool,
+        /// The number of forwards so far, including this one.
+        hops: u16,
+    },
 }
 
 hashed!(enum Command {
@@ -291,6 +302,7 @@ hashed!(enum Command {
     RestoreAsking { key, dump, replace },
     ClusterGetKeysInSlot(slot, count),
     ClusterCountKeysInSlot(slot),
+    ForwardedFor { client, capa, hops },
 });
 
 /// The kind, keys and write of a command, in a form common to all variants.
@@ -382,6 +394,7 @@ impl Command {
             | Command::ReplConfAck(_) => CommandParts::of(Kind::ReplConf),
             Command::Psync { .. } => CommandParts::of(Kind::Psync),
             Command::Asking => CommandParts::of(Kind::Asking),
+            Command::ForwardedFor { .. } => CommandParts::of(Kind::Client),
             Command::ClusterSlots => CommandParts::of(Kind::ClusterSlots),
             Command::Shutdown(_) | Command::ShutdownAbort => CommandParts::of(Kind::Shutdown),
             Command::ClusterNodes => CommandParts::of(Kind::ClusterNodes),
@@ -647,7 +660,7 @@ command_table! {
     ClusterReplicate "CLUSTER REPLICATE"               [STALE]                      Nothing;
     /// Only Sentinels know it.
     Sentinel        "SENTINEL"                         []                           Nothing;
-    // Only external clients send the following.
+    // Only external clients send the following, apart from `Command::ForwardedFor`.
     Unknown         "an unknown command"               []                           Nothing;
     Hello           "HELLO"                            [STALE LOADING]              Nothing;
     Client          "CLIENT"                           [STALE LOADING]              Nothing;
@@ -809,6 +822,16 @@ pub enum SetSlot {
     Node(NodeId),
     /// `STABLE`: clears the migrating and importing states.
     Stable,
+}
+
+impl SetSlot {
+    /// Returns the node that the subcommand names.
+    pub const fn node(self) -> Option<NodeId> {
+        match self {
+            SetSlot::Migrating(node) | SetSlot::Importing(node) | SetSlot::Node(node) => Some(node),
+            SetSlot::Stable => None,
+        }
+    }
 }
 
 hashed!(

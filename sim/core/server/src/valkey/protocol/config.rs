@@ -1,5 +1,7 @@
 //! A server's configuration, and the table of the `valkey.conf` keys that `CONFIG SET` accepts.
 
+use std::sync::Arc;
+
 use rebound_engine::{Duration, hashed};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,6 +12,7 @@ use super::config_values::{
     parse_bytes,
 };
 use super::shutdown_options::ShutdownOnSignal;
+use crate::valkey::HandOverRule;
 use crate::valkey::load_time::{self, LoadTimeSchema};
 
 /// A server's configuration. Names and defaults are Valkey's (8.0.1, config.c), except for the last
@@ -125,6 +128,9 @@ pub struct Config {
     /// The size in bytes of each value and message that clients write to this node. Zero means a
     /// few bytes.
     pub value_size: u32,
+    /// The rule that the scenario states for the hand-over. No `valkey.conf` can set it.
+    #[serde(skip)]
+    pub rule: Option<Arc<HandOverRule>>,
 }
 
 /// The third value of `cluster-replica-no-failover`, after `no` and `yes`, and its number.
@@ -193,6 +199,7 @@ impl Default for Config {
             dataset_load: Duration::ZERO,
             persistence: Persistence::LastSync,
             value_size: 0,
+            rule: None,
         }
     }
 }

@@ -214,8 +214,8 @@ errors! {
     /// `CLUSTER SYNCSLOTS ESTABLISH` from a node that the target does not consider the slots'
     /// owner.
     SyncSlotsOwner = "-ERR Target node does not agree about current slot ownership",
-    /// CLUSTER FORGET, CLUSTER REPLICATE: the node is not in the table. (The real text ends with its
-    /// id.)
+    /// CLUSTER FORGET, REPLICATE or SETSLOT NODE: the node is not in the table. (The real text ends
+    /// with its id.)
     UnknownNode = "-ERR Unknown node",
     /// CLUSTER FORGET of the node itself.
     ForgetMyself = "-ERR I tried hard but I can't forget myself...",
@@ -245,6 +245,21 @@ errors! {
     ScriptClusterDown = "-ERR Script attempted to execute a write command while the cluster is down and readonly script: 1f8f4cfba6f3375f8c4ec02b9de4361a5dea5c64, on @user_script:1.",
     /// [`ScriptClusterDown`](Self::ScriptClusterDown) in the wording of 9.1.
     ScriptClusterDownUnnamed = "-ERR Can not execute a write command 'set' while the cluster is down and readonly script: on @user_script:1.",
+    /// `error TRYAGAIN` of a stated rule. No release has this text.
+    RuleTryAgain = "-TRYAGAIN Try again after the failover",
+    /// `error ERR` of a stated rule. No release has this text.
+    RuleError = "-ERR Refused because of a failover",
+    /// `RESTORE` of a payload whose RDB version the node does not load.
+    RestoreVersion = "-ERR DUMP payload version or checksum are wrong",
+    /// CLUSTER SETSLOT MIGRATING or IMPORTING: the node is not in the table. (The real text ends with
+    /// its id.)
+    SetSlotUnknownPartner = "-ERR I don't know about node",
+    /// CLUSTER SETSLOT MIGRATING or IMPORTING with the node itself (9.1).
+    SetSlotMyself = "-ERR Target node is myself",
+    /// CLUSTER SETSLOT at the target of an atomic migration.
+    SetSlotDuringImport = "-ERR Slot import in progress.",
+    /// CLUSTER SETSLOT at the source of an atomic migration.
+    SetSlotDuringExport = "-ERR Slot export in progress.",
 }
 
 hashed!(list ErrorKind);

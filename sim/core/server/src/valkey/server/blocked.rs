@@ -66,6 +66,11 @@ impl Server {
                 }
             }
             self.process_pending_input(slot, turn);
+
+            let client = &mut self.clients[slot.0 as usize];
+            if !client.is_waiting() {
+                client.held_until = None;
+            }
         }
     }
 
@@ -108,7 +113,8 @@ impl Server {
             }
             BlockingOperation::No
             | BlockingOperation::Postponed(_)
-            | BlockingOperation::Released(_) => None,
+            | BlockingOperation::Released(_)
+            | BlockingOperation::Forwarded => None,
         }
     }
 
@@ -200,6 +206,7 @@ impl Server {
                     | BlockingOperation::No
                     | BlockingOperation::Postponed(_)
                     | BlockingOperation::Released(_)
+                    | BlockingOperation::Forwarded
                     | BlockingOperation::List { .. }
                     | BlockingOperation::Wait { .. } => None,
                 }
@@ -280,7 +287,8 @@ impl Server {
                 BlockingOperation::Wait { tag, .. } => (tag, CommandKind::Wait),
                 BlockingOperation::No
                 | BlockingOperation::Postponed(_)
-                | BlockingOperation::Released(_) => continue,
+                | BlockingOperation::Released(_)
+                | BlockingOperation::Forwarded => continue,
             };
 
             if self.cluster.is_some()

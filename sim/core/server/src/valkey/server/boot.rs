@@ -1,11 +1,11 @@
 //! Server startup and crash, and the state that persists on disk in between.
 
 use super::failover::Failover;
+use super::forwarding::ForwardLinks;
 use super::info::RunId;
 use super::migrate::MigrateState;
 use super::persistence::{AppendOnlyFile, PersistenceState, RdbFile, expand_persistence};
 use super::primary_link::ReplState;
-use super::target_holds::RedirectHoldState;
 use super::{EventLoopTurn, HostClock, PrimaryLinkId, Server};
 use crate::valkey::pause::PauseTable;
 use crate::valkey::{
@@ -101,7 +101,10 @@ impl Server {
             second_replid_offset,
             replicas,
             failover,
-            hold,
+            is_announced_target,
+            has_handed_over,
+            hold_ends,
+            forwards,
             promoted_from,
             pause,
             clients,
@@ -158,7 +161,10 @@ impl Server {
         *second_replid_offset = 0;
         replicas.clear();
         *failover = Failover::default();
-        *hold = RedirectHoldState::Nothing;
+        *is_announced_target = false;
+        *has_handed_over = false;
+        hold_ends.clear();
+        *forwards = ForwardLinks::default();
         *promoted_from = None;
         *pause = PauseTable::default();
         clients.clear();

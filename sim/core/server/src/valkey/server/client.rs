@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use super::output_buffers::OutputBufferUsage;
 use super::wait_queue::WaitQueueTicket;
-use super::{ConnSlot, Effect, EventLoopTurn, Server};
+use super::{ConnSlot, Effect, EventLoopTurn, PrimaryLinkId, Server};
 use crate::valkey::{
     Addr, ClientType, Command, ExternalRequestId, HashSlot, Request, RequestTag, SetSlot, WriteId,
 };
@@ -20,6 +20,8 @@ pub(super) enum BlockingOperation {
     Postponed(Request),
     /// A postponed command that is about to be run again.
     Released(Request),
+    /// A command that was forwarded to another node.
+    Forwarded,
     /// `BLPOP`.
     List {
         tag: RequestTag,
@@ -47,6 +49,7 @@ pub(super) enum BlockingOperation {
 /// An accepted connection.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct ServerClient {
+    /// The host of the client, even if another node forwards its commands.
     pub(super) peer: Option<HostId>,
     /// The client has sent `CLIENT CAPA redirect`.
     pub(super) capa: bool,
@@ -96,6 +99,12 @@ pub(super) struct ServerClient {
     pub(super) closing: bool,
     /// The client's last reply is an `-UNBLOCKED` of this turn, after which the connection closes.
     pub(super) has_unsent_unblock: bool,
+    /// The end of a limited hold of the stated rule, until the client has no command left.
+    pub(super) held_until: Option<Time>,
+    /// The connection on which the node forwards the client's commands.
+    pub(super) forward_link: Option<PrimaryLinkId>,
+    /// The number of nodes that have forwarded the connection's current command.
+    pub(super) forwarded_hops: u16,
 }
 
 impl ServerClient {

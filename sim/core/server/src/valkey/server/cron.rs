@@ -156,7 +156,7 @@ impl Server {
             return false;
         }
         turn.effects.push(Effect::Close(slot));
-        self.release_slot(slot);
+        self.release_slot(slot, turn);
         true
     }
 }

@@ -61,6 +61,9 @@ impl Server {
                 return self.replconf_ack(slot, offset.bytes(), turn);
             }
             Command::ReplNewline => return self.replica_sent_newline(slot, turn),
+            Command::ForwardedFor { client, capa, hops } => {
+                return self.set_origin(slot, client, capa, hops);
+            }
             Command::ClusterSyncSlots(subcommand) => {
                 self.sync_slots_command(slot, subcommand, turn)
             }
@@ -345,6 +348,7 @@ impl Server {
             | Command::Exec
             | Command::Shutdown(_)
             | Command::ReplNewline
+            | Command::ForwardedFor { .. }
             | Command::ReplConfAck(_) => unreachable!("answered by execute"),
         }
     }

@@ -7,8 +7,7 @@ use super::replicas::Replica;
 use super::{EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
-    Addr, DemotionTiming, ErrorKind, FailoverEnd, FailoverState, FailoverTargetRedirectRule,
-    InjectedDefect, ReplOp, Reply,
+    Addr, DemotionTiming, ErrorKind, FailoverEnd, FailoverState, InjectedDefect, ReplOp, Reply,
 };
 use rebound_engine::{Duration, Time};
 
@@ -108,7 +107,7 @@ impl Server {
         // Neither a timeout nor CLIENT UNPAUSE ends this pause, only `clearFailoverState`.
         self.pause_writes(PausePurpose::DuringFailover, Time::NEVER, turn);
         if let Some(target) = to {
-            // This has an effect only under the remedy target-holds.
+            // This has an effect only under target-holds, or a rule for the target.
             self.announce_target(target, turn);
         }
         self.trace_failover(FailoverEnd::Underway, turn);
@@ -182,9 +181,10 @@ impl Server {
             return;
         };
         self.failover.chosen_target = Some(chosen);
-        match turn.version.failover_target {
-            FailoverTargetRedirectRule::Redirects => self.proceed_with_failover(turn),
-            FailoverTargetRedirectRule::Holds => self.announce_target(chosen, turn),
+        if turn.announces_target() {
+            self.announce_target(chosen, turn);
+        } else {
+            self.proceed_with_failover(turn);
         }
     }
 
@@ -229,6 +229,7 @@ impl Server {
             FailoverEnd::Forced
         };
         self.trace_failover(how, turn);
+        self.limit_earlier_holds(turn);
         if turn.has_defect(InjectedDefect::PauseLiftedEarly) {
             self.unpause(PausePurpose::DuringFailover, turn);
         }
@@ -271,6 +272,7 @@ impl Server {
         self.failover.target = None;
         match how {
             FailoverEnd::Success => {
+                self.has_handed_over = turn.config.rule.is_some();
                 self.role_changed_for_blocked_clients(RoleChange::FailoverSucceeded, turn);
             }
             // The node is still a primary, so blocked clients stay blocked.

@@ -17,6 +17,7 @@ mod cron;
 mod download;
 mod execute;
 mod failover;
+mod forwarding;
 mod full_resync;
 mod info;
 mod interface;
@@ -35,6 +36,7 @@ mod replicas;
 mod scripts;
 mod shutdown;
 mod snapshots;
+mod stated_rule;
 mod sync;
 mod target_holds;
 mod wait_queue;
@@ -59,6 +61,7 @@ use self::backlog::Backlog;
 use self::boot::PersistedNodeState;
 use self::client::{BlockingOperation, ServerClient};
 use self::cluster::Cluster;
+use self::forwarding::ForwardLinks;
 use self::info::RunId;
 use self::loading::DatasetLoad;
 use self::migrate::MigrateState;
@@ -66,7 +69,6 @@ use self::persistence::PersistenceState;
 use self::primary_link::PrimaryLink;
 use self::replicas::Replica;
 use self::shutdown::PendingShutdown;
-use self::target_holds::RedirectHoldState;
 use self::wait_queue::{BlockedClientQueue, WaitQueue};
 use crate::valkey::pause::{PausePurpose, PauseTable, PauseUpdateOutcome, PausedActions};
 use crate::valkey::{
@@ -102,8 +104,13 @@ pub struct Server {
     backlog: Backlog,
     replicas: Vec<Replica>,
     failover: failover::Failover,
-    /// The effect of a failover that the primary has announced to this node (target-holds).
-    hold: RedirectHoldState,
+    /// The primary has announced a failover to this node (target-holds, or a stated rule).
+    is_announced_target: bool,
+    /// Under a stated rule: the node has been a replica since its failover succeeded.
+    has_handed_over: bool,
+    /// The times at which the holds of a stated rule reach their limits.
+    hold_ends: BTreeSet<(Time, ConnSlot)>,
+    forwards: ForwardLinks,
     /// The replication ID in the `PSYNC … FAILOVER` that promoted this node, while it stays a
     /// primary.
     promoted_from: Option<ReplId>,
@@ -188,7 +195,10 @@ impl Server {
             backlog: Backlog::default(),
             replicas: Vec::new(),
             failover: failover::Failover::default(),
-            hold: RedirectHoldState::Nothing,
+            is_announced_target: false,
+            has_handed_over: false,
+            hold_ends: BTreeSet::new(),
+            forwards: ForwardLinks::default(),
             promoted_from: None,
             redirect_epoch: Epoch::FIRST,
             pause: PauseTable::default(),
@@ -356,6 +366,9 @@ impl Server {
         for replica in &self.replicas {
             next = next.min(replica.next_step());
         }
+        if let Some((end, _)) = self.hold_ends.first() {
+            next = next.min(*end);
+        }
         next
     }
 
@@ -438,9 +451,17 @@ impl Server {
             Input::Request(slot, request) => self.read_request(slot, request, turn),
             Input::Closed(slot, _) => {
                 self.import_lost(slot, turn);
-                self.free_client(slot);
+                self.free_client(slot, turn);
             }
             Input::LinkClosed(link) if MigrateState::owns(link) => self.migrate.forget_socket(link),
+            Input::LinkConnected(link)
+            | Input::LinkFailed(link, _)
+            | Input::LinkMessage(link, _)
+            | Input::LinkClosed(link)
+                if ForwardLinks::owns(link) =>
+            {
+                self.handle_forward_input(link, input, turn);
+            }
             // A link is an outgoing connection, to a slot migration's target or to the primary.
             Input::LinkConnected(link)
             | Input::LinkFailed(link, _)
@@ -493,7 +514,7 @@ impl Server {
         }
         while let Some(slot) = self.closing_conns.pop() {
             turn.effects.push(Effect::Close(slot));
-            self.release_slot(slot);
+            self.release_slot(slot, turn);
         }
     }
 
@@ -501,6 +522,9 @@ impl Server {
     fn work_before_sleep(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.cluster.is_some() {
             self.cluster_before_sleep(turn);
+        }
+        if !self.hold_ends.is_empty() {
+            self.end_due_holds(turn);
         }
         if !self.blocked.is_empty() || !self.unblocked.is_empty() {
             self.blocked_before_sleep(turn);
@@ -532,7 +556,7 @@ impl Server {
     }
 
     /// `freeClient`. A postponed command of the connection never runs.
-    fn free_client(&mut self, slot: ConnSlot) {
+    fn free_client(&mut self, slot: ConnSlot, turn: &mut EventLoopTurn<'_>) {
         let client = &self.clients[slot.0 as usize];
         if !client.is_open() || client.closing {
             return;
@@ -540,14 +564,14 @@ impl Server {
         if client.replica {
             self.replica_lost(slot);
         }
-        self.release_slot(slot);
+        self.release_slot(slot, turn);
     }
 
     /// Removes a client from the wait queue that it is in, if any.
     fn stop_waiting(&mut self, slot: ConnSlot) {
         let client = &mut self.clients[slot.0 as usize];
         match std::mem::take(&mut client.blocked) {
-            BlockingOperation::No => {}
+            BlockingOperation::No | BlockingOperation::Forwarded => {}
             BlockingOperation::Postponed(_) => self.postponed.remove(client.ticket),
             BlockingOperation::Released(_) => self.unblocked.remove(client.ticket),
             blocked @ (BlockingOperation::List { .. }
@@ -561,8 +585,9 @@ impl Server {
         }
     }
 
-    fn release_slot(&mut self, slot: ConnSlot) {
+    fn release_slot(&mut self, slot: ConnSlot, turn: &mut EventLoopTurn<'_>) {
         self.stop_waiting(slot);
+        self.close_forward_link(slot, turn);
         let client = &mut self.clients[slot.0 as usize];
         if client.subscriptions > 0 {
             self.subscribers.remove(slot);
@@ -612,8 +637,10 @@ impl Server {
                     return;
                 }
                 let commands = self.postponed.len() as u32;
-                turn.effects
-                    .push(Effect::Note(ServerEvent::Released { commands }));
+                turn.effects.push(Effect::Note(ServerEvent::Released {
+                    commands,
+                    peer: None,
+                }));
                 while let Some(slot) = self.postponed.pop() {
                     let client = &mut self.clients[slot.0 as usize];
                     client.unpostpone();

@@ -163,6 +163,7 @@ impl Server {
     ) {
         let was_primary = self.primary.is_none();
         self.primary = Some(primary);
+        self.has_handed_over = false;
         self.promoted_from = None;
         if was_primary {
             self.increment_epoch(turn);
@@ -186,6 +187,7 @@ impl Server {
     /// replication ID, and disconnects its replicas so that they learn of it.
     pub(super) fn replication_unset_primary(&mut self, turn: &mut EventLoopTurn<'_>) {
         self.primary = None;
+        self.has_handed_over = false;
         self.close_link(turn);
         self.held_stream.clear();
         self.loading = None;
@@ -594,7 +596,9 @@ impl Server {
             ReplOp::ImportBegins(_) | ReplOp::Import(..) | ReplOp::ImportEnds(_) => {
                 self.apply_import(entry.op, turn);
             }
-            ReplOp::Restore(key, dump) => self.restore_key(key, dump, turn),
+            ReplOp::Restore(key, dump) => {
+                self.restore_key(key, dump, turn);
+            }
             ReplOp::Publish(channel, message) => {
                 self.publish(channel, message, turn);
             }

@@ -2,12 +2,12 @@
 
 use super::client::BlockingOperation;
 use super::loading::loading_error;
-use super::target_holds::RedirectHoldState;
+use super::stated_rule::RuleOutcome;
 use super::{ConnSlot, Effect, EventLoopTurn, OPERATOR_HOST, Server};
 use crate::valkey::{
-    AddressBook, Command, CommandKind, ErrorKind, ErrorWording, FailoverState, Flags, Gate,
-    GateVerdict, InjectedDefect, LinkState, RedirectDuringFailover, RedirectInMulti, Reply,
-    Request, RequestTag, ServerEvent,
+    AddressBook, Command, CommandKind, ErrorKind, ErrorWording, FailoverState,
+    FailoverTargetRedirectRule, Flags, Gate, GateVerdict, InjectedDefect, LinkState,
+    RedirectInMulti, Reply, Request, RequestTag, ServerEvent,
 };
 
 /// A single gate's decision on a command.
@@ -17,6 +17,8 @@ enum CommandGateDecision {
     Redirect,
     /// Cluster mode: the decision depends on the command's keys.
     RouteByKeys,
+    /// The decision is in the gate's [`HandOverRule`](crate::valkey::HandOverRule).
+    FollowRule,
     Postpone,
     Reject(ErrorKind),
 }
@@ -114,6 +116,7 @@ impl Server {
                 let error = self.reject(slot, kind, error);
                 self.reply(slot, request.tag, Reply::Error(error), turn);
             }
+            GateVerdict::Forwarded { to, hops } => self.forward(slot, request, to, hops, turn),
         }
 
         if self.cluster.is_some() {
@@ -173,7 +176,7 @@ impl Server {
             };
         }
         evaluate_gate!(UnknownCommand Authentication NoMulti ClusterRedirect StandaloneRedirect MinReplicas
-             ReadOnlyReplica PubSubContext StaleData Loading ClientPause);
+             ReadOnlyReplica PubSubContext StaleData Loading ClientPause StatedRule);
         active
     }
 
@@ -191,8 +194,14 @@ impl Server {
         turn: &mut EventLoopTurn<'_>,
     ) -> Option<GateVerdict> {
         let mut gates = turn.version.gates.iter().copied();
+        let mut next_gate = |active: u16| {
+            if active & gate_bit(Gate::StatedRule) != 0 {
+                return Some(Gate::StatedRule);
+            }
+            gates.find(|gate| active & gate_bit(*gate) != 0)
+        };
         while active != 0
-            && let Some(gate) = gates.find(|gate| active & gate_bit(*gate) != 0)
+            && let Some(gate) = next_gate(active)
         {
             active &= !gate_bit(gate);
             let verdict = match self.evaluate_gate(gate, slot, kind, flags, turn) {
@@ -203,13 +212,16 @@ impl Server {
                     }
                     continue;
                 }
-                CommandGateDecision::Redirect => match self.primary {
-                    Some(_) if turn.has_defect(InjectedDefect::RedirectsToItself) => {
-                        GateVerdict::Redirected(gate, AddressBook::of(self.node))
+                CommandGateDecision::FollowRule => {
+                    match self.follow_rule(gate, slot, kind, flags, turn) {
+                        RuleOutcome::Skips(skipped) => {
+                            skipped.iter().for_each(|gate| active &= !gate_bit(*gate));
+                            continue;
+                        }
+                        RuleOutcome::Stops(verdict) => verdict,
                     }
-                    Some(primary) => GateVerdict::Redirected(gate, primary),
-                    None => continue,
-                },
+                }
+                CommandGateDecision::Redirect => self.redirect_verdict(gate, turn),
                 CommandGateDecision::Postpone => GateVerdict::Postponed(gate),
                 CommandGateDecision::Reject(error) => GateVerdict::Rejected(gate, error),
             };
@@ -218,9 +230,20 @@ impl Server {
         Some(GateVerdict::Passed)
     }
 
+    /// Returns the verdict with which a replica sends a command to its primary.
+    #[inline]
+    pub(super) fn redirect_verdict(&self, gate: Gate, turn: &EventLoopTurn<'_>) -> GateVerdict {
+        let to = if turn.has_defect(InjectedDefect::RedirectsToItself) {
+            AddressBook::of(self.node)
+        } else {
+            self.primary.expect("only a replica redirects")
+        };
+        GateVerdict::Redirected(gate, to)
+    }
+
     /// Returns the command's flags. EXEC combines those of the queued commands.
     #[inline]
-    fn effective_flags(
+    pub(super) fn effective_flags(
         &self,
         slot: ConnSlot,
         kind: CommandKind,
@@ -296,6 +319,15 @@ impl Server {
             Gate::StandaloneRedirect => {
                 if client.capa && self.primary.is_some() {
                     return self.evaluate_redirect_gate(flags, client.readonly, turn);
+                }
+            }
+            Gate::StatedRule => {
+                if self.primary.is_some()
+                    && turn.config.rule.is_some()
+                    && client.peer != Some(OPERATOR_HOST)
+                    && needs_primary(flags, client.readonly)
+                {
+                    return CommandGateDecision::FollowRule;
                 }
             }
             Gate::MinReplicas => {
@@ -388,23 +420,17 @@ impl Server {
             };
         }
 
-        // A replica serves commands that touch no data, and reads after `READONLY`.
         let serves_reads = readonly && !turn.has_defect(InjectedDefect::ReadersRedirected);
-        if !flags.any(Flags::WRITE) && (serves_reads || !flags.any(Flags::READ)) {
-            return CommandGateDecision::Pass;
-        }
-
-        if self.failover.state != FailoverState::InProgress {
-            // Only under target-holds does a target know of the failover.
-            return match self.hold {
-                RedirectHoldState::Nothing => CommandGateDecision::Redirect,
-                RedirectHoldState::Redirects => CommandGateDecision::Postpone,
-            };
-        }
-        match turn.version.while_in_progress {
-            RedirectDuringFailover::Redirect => CommandGateDecision::Redirect,
-            RedirectDuringFailover::FallThrough => CommandGateDecision::Pass,
-            RedirectDuringFailover::Postpone => CommandGateDecision::Postpone,
+        if !needs_primary(flags, serves_reads) {
+            CommandGateDecision::Pass
+        } else if self.failover.state == FailoverState::InProgress {
+            CommandGateDecision::FollowRule
+        } else if self.is_announced_target
+            && turn.version.failover_target == FailoverTargetRedirectRule::Holds
+        {
+            CommandGateDecision::Postpone
+        } else {
+            CommandGateDecision::Redirect
         }
     }
 
@@ -467,6 +493,13 @@ impl Server {
             belief: self.replication_status(),
         }));
     }
+}
+
+/// Returns whether a command is for a primary. A replica serves those that touch no data, and reads
+/// after `READONLY`.
+#[inline(always)]
+fn needs_primary(flags: Flags, readonly: bool) -> bool {
+    flags.any(Flags::WRITE) || (flags.any(Flags::READ) && !readonly)
 }
 
 /// Returns whether the command is a script without a shebang. From 7.0 it has the flag `STALE`, so

@@ -1,5 +1,6 @@
 //! The proposed fix [`target-holds`](crate::valkey::Remedy::TargetHolds): the replica that
-//! `FAILOVER` is promoting postpones clients instead of redirecting them.
+//! `FAILOVER` is promoting postpones clients instead of redirecting them. A stated rule for the
+//! target relies on the same announcement.
 //!
 //! The old primary announces the failover with an entry in the replication stream. The failover's
 //! `PAUSE_ACTION_REPLICA` does not prevent that. Valkey checks it before GETACK (`beforeSleep`,
@@ -14,26 +15,23 @@
 
 use super::{EventLoopTurn, Server};
 use crate::valkey::pause::PauseUpdateOutcome;
-use crate::valkey::{Addr, FailoverState, FailoverTargetRedirectRule, ReplOp};
+use crate::valkey::{Addr, FailoverState, FailoverTargetRedirectRule, ReplOp, RuleMoment};
 
-/// A replica's treatment of clients that it would redirect.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum RedirectHoldState {
-    /// It redirects them.
-    Nothing,
-    /// Its primary has announced a failover to it: it postpones them.
-    Redirects,
+impl EventLoopTurn<'_> {
+    /// Returns whether the node sends and understands the announcement.
+    pub(super) fn announces_target(&self) -> bool {
+        let rule = self.config.rule.as_ref();
+        self.version.failover_target == FailoverTargetRedirectRule::Holds
+            || rule.is_some_and(|rule| rule.covers(RuleMoment::Target))
+    }
 }
 
 impl Server {
     /// Announces the target of the failover to the replicas.
     pub(super) fn announce_target(&mut self, target: Addr, turn: &EventLoopTurn<'_>) {
-        match turn.version.failover_target {
-            FailoverTargetRedirectRule::Redirects => {}
-            FailoverTargetRedirectRule::Holds => {
-                self.failover.announced = true;
-                self.propagate(ReplOp::HandOver(target));
-            }
+        if turn.announces_target() {
+            self.failover.announced = true;
+            self.propagate(ReplOp::HandOver(target));
         }
     }
 
@@ -46,31 +44,25 @@ impl Server {
     }
 
     /// Handles the primary's announcement. Only the named target holds clients, and only if it has
-    /// the remedy.
+    /// the remedy or a rule.
     pub(super) fn handle_failover_announcement(
         &mut self,
         target: Addr,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        if turn.addresses.node(target) == Some(self.node) {
-            match turn.version.failover_target {
-                FailoverTargetRedirectRule::Redirects => {}
-                FailoverTargetRedirectRule::Holds => {
-                    self.hold = RedirectHoldState::Redirects;
-                    self.send_ack(turn);
-                }
-            }
-        } else {
+        if turn.addresses.node(target) != Some(self.node) {
             self.stop_holding(turn);
+        } else if turn.announces_target() {
+            self.is_announced_target = true;
+            self.send_ack(turn);
         }
     }
 
     /// Releases the held clients. Their commands pass all gates again, under the node's current
     /// role.
     pub(super) fn stop_holding(&mut self, turn: &mut EventLoopTurn<'_>) {
-        match std::mem::replace(&mut self.hold, RedirectHoldState::Nothing) {
-            RedirectHoldState::Nothing => {}
-            RedirectHoldState::Redirects => self.release(PauseUpdateOutcome::Postponed, turn),
+        if std::mem::take(&mut self.is_announced_target) {
+            self.release(PauseUpdateOutcome::Postponed, turn);
         }
     }
 }

@@ -187,7 +187,8 @@ fn wait_condition(blocked: BlockingOperation) -> (WaitCondition, Time) {
         } => (WaitCondition::Replicas(replicas, offset), until),
         BlockingOperation::No
         | BlockingOperation::Postponed(_)
-        | BlockingOperation::Released(_) => {
+        | BlockingOperation::Released(_)
+        | BlockingOperation::Forwarded => {
             unreachable!("only a blocking command is in the line of the blocked")
         }
     }

@@ -8,19 +8,9 @@ use super::base::Base;
 use super::cluster_rules::{ClusterRules, LostElectionRule, VoteRefusalCountRule};
 use super::defect::InjectedDefect;
 use super::gate::{self, Gate};
+use super::hand_over_rule::HandOverRule;
 use super::redis_rules::LegacyRedisRules;
 use super::remedy::{FailoverRemedySet, Remedy};
-
-/// The action of [`Gate::StandaloneRedirect`] while the node's own failover is in progress.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum RedirectDuringFailover {
-    /// Redirect the command anyway.
-    Redirect,
-    /// Let the command through to the later gates.
-    FallThrough,
-    /// Postpone it until the failover has ended (`blockPostponeClient`, PR 871).
-    Postpone,
-}
 
 /// The effect of a redirect on a transaction that is being queued or executed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -199,8 +189,8 @@ pub struct Behaviour {
     pub gates: &'static [Gate],
     /// `CLIENT CAPA redirect` exists, and so does READONLY outside cluster mode (8.0).
     pub capa: bool,
-    /// The handling of redirects while the node's own failover is in progress.
-    pub while_in_progress: RedirectDuringFailover,
+    /// The action of [`Gate::StandaloneRedirect`] while the node's own failover is in progress.
+    pub while_in_progress: HandOverRule,
     /// The effect of a redirect on a transaction.
     pub redirect_in_multi: RedirectInMulti,
     /// The effect of a role change on blocked clients.
@@ -256,7 +246,7 @@ pub(super) const RC1: Behaviour = Behaviour {
     remedies: FailoverRemedySet::NONE,
     gates: gate::ORDER_8_0,
     capa: true,
-    while_in_progress: RedirectDuringFailover::Redirect,
+    while_in_progress: HandOverRule::REDIRECTS,
     redirect_in_multi: RedirectInMulti::LeaveUntouched,
     blocked_clients: RoleChangeUnblockRule::UnblockAtDemotion,
     failover_target: FailoverTargetRedirectRule::Redirects,
@@ -285,7 +275,7 @@ pub(super) const V8_0_1: Behaviour = Behaviour {
     summary: "while its failover is in progress, postpones what it would redirect (PR 871); a redirect makes a transaction abort (PR 895)",
     source: "8.0.1 server.c:3808 processCommand, redirect at 3942",
     base: Base::V8_0_1,
-    while_in_progress: RedirectDuringFailover::Postpone,
+    while_in_progress: HandOverRule::MERGED,
     redirect_in_multi: RedirectInMulti::Spoil,
     cluster: ClusterRules::V8_0_1,
     ..RC1
@@ -554,13 +544,13 @@ impl Behaviour {
     pub(super) const fn with_remedy(mut self, remedy: Remedy) -> Behaviour {
         self.remedies = self.remedies.with(remedy);
         match remedy {
-            Remedy::StateCheck => self.while_in_progress = RedirectDuringFailover::FallThrough,
+            Remedy::StateCheck => self.while_in_progress = HandOverRule::STATE_CHECK,
             Remedy::PauseFirst if self.capa => self.gates = gate::ORDER_8_0_PAUSE_FIRST,
             Remedy::PauseFirst if matches!(self.base, Base::V6_2_7 | Base::V6_2) => {
                 self.gates = gate::ORDER_6_2_PAUSE_FIRST;
             }
             Remedy::PauseFirst => self.gates = gate::ORDER_7_2_PAUSE_FIRST,
-            Remedy::Merged => self.while_in_progress = RedirectDuringFailover::Postpone,
+            Remedy::Merged => self.while_in_progress = HandOverRule::MERGED,
             Remedy::UnblockAtCompletion => {
                 self.blocked_clients = RoleChangeUnblockRule::UnblockAtCompletion
             }

@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError};
 use strum::{EnumCount, EnumMessage, IntoStaticStr, VariantArray};
 
 use crate::valkey::{
-    Behaviour, DemotionTiming, Gate, PromotionRetryRule, RedirectDuringFailover, RedirectInMulti,
+    Behaviour, DemotionTiming, Gate, HandOverRule, PromotionRetryRule, RedirectInMulti,
     RoleChangeUnblockRule,
 };
 
@@ -273,11 +273,9 @@ impl InjectedDefect {
             InjectedDefect::StaleDataServed => remove_gate(version, Gate::StaleData),
             InjectedDefect::MinReplicasIgnored => remove_gate(version, Gate::MinReplicas),
             InjectedDefect::HandOverRedirects => {
-                version.while_in_progress = RedirectDuringFailover::Redirect
+                version.while_in_progress = HandOverRule::REDIRECTS
             }
-            InjectedDefect::HandOverServes => {
-                version.while_in_progress = RedirectDuringFailover::FallThrough
-            }
+            InjectedDefect::HandOverServes => version.while_in_progress = HandOverRule::STATE_CHECK,
             InjectedDefect::RedirectSparesTransaction => {
                 version.redirect_in_multi = RedirectInMulti::LeaveUntouched;
             }

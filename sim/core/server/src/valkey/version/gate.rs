@@ -36,6 +36,8 @@ pub enum Gate {
     /// The server has no such command (`lookupCommand`, 6.2.14, server.c:4027). Only 6.2 lacks some
     /// of the modelled commands, but real clients can send anything.
     UnknownCommand,
+    /// The rule that the scenario states. It precedes the gates of every version.
+    StatedRule,
 }
 
 hashed!(list Gate);

@@ -11,6 +11,7 @@ mod cluster_rules;
 mod combination;
 mod defect;
 mod gate;
+mod hand_over_rule;
 mod redis_rules;
 mod remedy;
 mod requests;
@@ -23,8 +24,8 @@ pub use base::Base;
 pub use behaviour::{
     Behaviour, DemotionTiming, EmptyReplStreamRule, ErrorWording, FailoverTargetRedirectRule,
     HandOverDualChannelRule, PostponedUnblockRule, PromotionCheck, PromotionRetryRule,
-    RdbDownloadMode, RedirectDuringFailover, RedirectEpochSupport, RedirectInMulti,
-    RedirectLoopGuard, RoleChangeUnblockRule, VERSIONS,
+    RdbDownloadMode, RedirectEpochSupport, RedirectInMulti, RedirectLoopGuard,
+    RoleChangeUnblockRule, VERSIONS,
 };
 pub use binaries::{OpaqueServerBinaries, ServerBuild, binaries_missing};
 pub use cluster_rules::{
@@ -34,6 +35,10 @@ pub use cluster_rules::{
 pub use combination::{VersionNameError, defect_named, version_named};
 pub use defect::InjectedDefect;
 pub use gate::Gate;
+pub use hand_over_rule::{
+    HandOverRule, RuleAccess, RuleAction, RuleCase, RuleClients, RuleMoment, RuleResponse,
+    RuleSelector,
+};
 pub use redis_rules::LegacyRedisRules;
 pub use remedy::{FailoverRemedySet, Remedy, RemedyTargetRule};
 pub use rule::VersionRuleAccessor;

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_pool::sinks::metrics::{Metric, RunMetrics};
 use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{CheckId, ClientGroupReport, LatencyAndOutageReport, RunReport};
-use rebound_sim::valkey::{Behaviour, RedirectDuringFailover};
+use rebound_sim::valkey::{
+    Behaviour, HandOverRule, RuleAccess, RuleAction, RuleCase, RuleClients, RuleMoment,
+};
 use serde::{Deserialize, Serialize};
 
 use super::report::{FindingChange, FindingTrend, GroupHarm, HarmRow};
@@ -24,7 +26,7 @@ pub(in crate::compare) struct HarmTally {
     /// By the name of the check.
     findings: BTreeMap<String, PairedFindingTally>,
     #[serde(default)]
-    figures: PairedHarmTally,
+    pub(super) figures: PairedHarmTally,
 }
 
 #[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
@@ -112,17 +114,23 @@ impl HarmTally {
         }
     }
 
+    /// Returns the trend of each check that has findings here or in the baseline.
+    pub(super) fn trends(&self) -> impl Iterator<Item = FindingTrend> {
+        self.findings.values().map(PairedFindingTally::trend)
+    }
+
     fn grow_to(&mut self, groups: usize) {
         if self.groups.len() < groups {
             self.groups.resize(groups, GroupHarmTally::default());
         }
     }
 
-    /// Returns the row for `results`, which are those of the same runs under `version`.
+    /// Returns the row for `results`, which are those of the same runs under `version` and `rule`.
     pub fn report(
         &self,
         label: &str,
         version: &Behaviour,
+        rule: Option<&HandOverRule>,
         results: &VersionResults,
         is_baseline: bool,
     ) -> HarmRow {
@@ -149,8 +157,9 @@ impl HarmTally {
             flagged: results.verdicts.flagged,
             inconclusive: results.verdicts.inconclusive,
             groups: groups.collect(),
-            allows_stale_reads: had_hand_over && answers_reads_when_demoted(version),
+            allows_stale_reads: had_hand_over && answers_reads_when_demoted(version, rule),
             against_first: (is_complete && !is_baseline).then(|| changes.collect()),
+            standing: None,
         }
     }
 }
@@ -167,9 +176,20 @@ fn has_finding(check: CheckId, (report, metrics): &(RunReport, RunMetrics)) -> O
 }
 
 /// Returns whether the old primary answers reads during a hand-over, in which the target may
-/// already accept writes. Only the redirect gate can stop them, because the pause is for writes.
-fn answers_reads_when_demoted(version: &Behaviour) -> bool {
-    !version.capa || version.while_in_progress == RedirectDuringFailover::FallThrough
+/// already accept writes.
+fn answers_reads_when_demoted(version: &Behaviour, rule: Option<&HandOverRule>) -> bool {
+    let case = RuleCase {
+        moment: RuleMoment::HandOver,
+        access: RuleAccess::Reads,
+        clients: if version.capa {
+            RuleClients::Capable
+        } else {
+            RuleClients::Plain
+        },
+    };
+    let stated = rule.and_then(|rule| rule.response(case));
+    let response = stated.or(version.hand_over_rule().response(case));
+    response.is_some_and(|response| response.action == RuleAction::Serve)
 }
 
 fn group_harm(group: &ClientGroupReport, tally: Option<&GroupHarmTally>) -> GroupHarm {

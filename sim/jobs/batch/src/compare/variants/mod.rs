@@ -5,14 +5,15 @@ mod tally;
 
 use std::sync::Arc;
 
+use itertools::Itertools;
 use rebound_pool::sinks::metrics::RunMetrics;
 use rebound_sim::results::{MODEL, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
-use super::harms::{HarmTable, HarmTally};
-use super::report::{CompareReport, ScenarioComparison};
+use super::harms::{CaseTally, HarmRow, HarmTable, RowStanding};
+use super::report::{CompareReport, ScenarioComparison, VersionResults};
 use super::state::count_runs;
 use super::work::{VERIFY_EVERY, measure_run};
 use crate::error::Error;
@@ -26,14 +27,16 @@ pub use report::{
 };
 pub(super) use tally::{MIN_SEEDS, VariantTally};
 
-/// The number of seeds whose runs are in memory at once.
-const SEEDS_PER_BATCH: usize = 128;
+/// The number of runs that are in memory at once.
+const RUNS_PER_BATCH: usize = 512;
 
 /// A scenario and the behaviour that it runs under, as one row of a comparison.
 #[derive(Clone, Debug)]
 pub struct ScenarioVariant {
-    /// The row's name.
-    pub label: String,
+    /// The name that sets the row apart in its case.
+    pub choice: String,
+    /// The values that a grid takes as given. Rows are compared only within their case.
+    pub case: String,
     /// The scenario.
     pub plan: Arc<Plan>,
     /// The servers.
@@ -41,12 +44,21 @@ pub struct ScenarioVariant {
 }
 
 impl ScenarioVariant {
-    /// Creates a variant.
-    pub fn new(label: String, plan: Arc<Plan>, version: &'static Behaviour) -> ScenarioVariant {
+    /// Creates a variant in the unnamed case.
+    pub fn new(choice: String, plan: Arc<Plan>, version: &'static Behaviour) -> ScenarioVariant {
         ScenarioVariant {
-            label,
+            choice,
+            case: String::new(),
             plan: plan.with_stale_read_check(),
             version,
+        }
+    }
+
+    fn label(&self) -> String {
+        if self.case.is_empty() {
+            self.choice.clone()
+        } else {
+            format!("{} {}", self.choice, self.case)
         }
     }
 
@@ -64,7 +76,8 @@ pub(super) fn pool_for(variants: &[ScenarioVariant], threads: usize) -> Pool {
     Pool::new(threads, ResultOrder::OfJobs)
 }
 
-/// Runs every seed under every variant, and compares each variant with the first.
+/// Runs every seed under every variant, and compares the variants of each case, which must be
+/// adjacent.
 ///
 /// # Errors
 /// If there is no variant, there are too many runs, a seed is not deterministic, or the model
@@ -79,56 +92,96 @@ pub fn compare_variants(
             "a comparison needs a scenario and a seed".to_owned(),
         ));
     }
-    let pool = pool_for(variants, threads);
-    let mut tallies: Vec<VariantTally<'_>> = variants.iter().map(VariantTally::new).collect();
-    let mut harms = vec![HarmTally::default(); variants.len()];
-    for first in seeds.0.clone().step_by(SEEDS_PER_BATCH) {
-        let jobs: Vec<(u64, usize)> = ((first..seeds.0.end).take(SEEDS_PER_BATCH))
-            .flat_map(|seed| (0..variants.len()).map(move |index| (seed, index)))
-            .collect();
-        let runs = pool.map(&jobs, |&(seed, index)| {
-            variants[index].run(seed, seed.is_multiple_of(VERIFY_EVERY))
-        })?;
-        for (&(seed, index), run) in jobs.iter().zip(&runs) {
-            tallies[index].add(seed, run);
-        }
-        for runs_of_seed in runs.chunks(variants.len()) {
-            for (harm, run) in harms.iter_mut().zip(runs_of_seed) {
-                harm.add(run, &runs_of_seed[0]);
-            }
+
+    let mut rows = Vec::new();
+    let mut harm_rows = Vec::new();
+    for case in variants.chunk_by(|one, other| one.case == other.case) {
+        let (tallies, harms) = run_case(case, seeds, threads)?;
+        for (index, tally) in tallies.iter().enumerate() {
+            let baseline = (index > 0).then(|| &tallies[0]);
+            let (scenario, summary) = tally.report(baseline, variants.len() - 1);
+            harm_rows.push(harm_row(case, index, &harms, &scenario.versions[0]));
+            rows.push((scenario, summary));
         }
     }
 
-    let rows = (tallies.iter().enumerate())
-        .map(|(index, tally)| tally.report((index > 0).then(|| &tallies[0]), variants.len() - 1));
-    let report = assemble(seeds, rows, None);
-
-    let harm_rows = variants.iter().enumerate().map(|(index, variant)| {
-        let results = &report.scenarios[index].versions[0];
-        harms[index].report(&variant.label, variant.version, results, index == 0)
-    });
     let table = HarmTable {
-        rows: harm_rows.collect(),
+        rows: harm_rows,
         own_versions: own_versions_of(variants, seeds),
     };
     Ok(CompareReport {
         tables: vec![table],
-        ..report
+        ..assemble(seeds, rows.into_iter(), None)
     })
+}
+
+fn run_case<'a>(
+    case: &'a [ScenarioVariant],
+    seeds: &Seeds,
+    threads: usize,
+) -> Result<(Vec<VariantTally<'a>>, CaseTally), Error> {
+    let pool = pool_for(case, threads);
+    let mut tallies: Vec<VariantTally<'_>> = case.iter().map(VariantTally::new).collect();
+    let mut harms = CaseTally::new(case.len());
+
+    for batch in &seeds.0.clone().chunks(RUNS_PER_BATCH.div_ceil(case.len())) {
+        let jobs: Vec<(u64, usize)> = batch.cartesian_product(0..case.len()).collect();
+        let runs = pool.map(&jobs, |&(seed, index)| {
+            case[index].run(seed, seed.is_multiple_of(VERIFY_EVERY))
+        })?;
+        for (&(seed, index), run) in jobs.iter().zip(&runs) {
+            tallies[index].add(seed, run);
+        }
+        for runs_of_seed in runs.chunks(case.len()) {
+            harms.add(runs_of_seed);
+        }
+    }
+    Ok((tallies, harms))
+}
+
+/// Returns the row of the variant at `index` of its `case`.
+fn harm_row(
+    case: &[ScenarioVariant],
+    index: usize,
+    harms: &CaseTally,
+    results: &VersionResults,
+) -> HarmRow {
+    let variant = &case[index];
+    let rule = variant.plan.stated_rule();
+    let better = (0..case.len()).filter(|other| harms.is_beaten(index, *other));
+    let standing = RowStanding {
+        case: variant.case.clone(),
+        choice: variant.choice.clone(),
+        beaten_by: better.map(|other| case[other].choice.clone()).collect(),
+        is_hand_over_untested: match harms.met_requests(index) {
+            Some(requests) => requests == 0,
+            None => rule.is_some(),
+        },
+    };
+
+    let tally = harms.against_first(index);
+    HarmRow {
+        standing: Some(standing),
+        ..tally.report(&variant.label(), variant.version, rule, results, index == 0)
+    }
 }
 
 /// Finds the processes that keep their version, if the variants are one scenario under several.
 fn own_versions_of(variants: &[ScenarioVariant], seeds: &Seeds) -> Option<OwnVersions> {
-    let first = &variants[0];
-    let is_other_version = |variant: &ScenarioVariant| {
-        variant.plan.path == first.plan.path && variant.version.name != first.version.name
-    };
-    if variants.len() < 2 || !variants[1..].iter().all(is_other_version) {
+    let versions = variants.iter().map(|variant| variant.version);
+    let versions: Vec<_> = versions.unique_by(|version| version.name).collect();
+    let mut paths = variants.iter().map(|variant| &variant.plan.path);
+    if versions.len() < 2 || !paths.all_equal() {
         return None;
     }
 
-    let rows: Vec<_> = variants.iter().map(|variant| variant.version).collect();
-    own_versions::of_comparison(&first.plan, &rows, seeds)
+    // A process whose own version is varied does not keep it in every row.
+    let mut found = variants
+        .iter()
+        .map(|variant| own_versions::of_comparison(&variant.plan, &versions, seeds));
+    let first = found.next()??;
+    let is_shared = found.all(|own| own.is_some_and(|own| own.processes == first.processes));
+    is_shared.then_some(first)
 }
 
 /// Builds the report from its rows, the baseline first.

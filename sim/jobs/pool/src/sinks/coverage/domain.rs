@@ -2,7 +2,7 @@
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::FaultKind;
-use rebound_sim::valkey::{Behaviour, DemotionTiming, Gate, RedirectDuringFailover, Role};
+use rebound_sim::valkey::{Behaviour, DemotionTiming, Gate, HandOverRule, Role};
 use strum::VariantArray;
 
 use super::CoveragePoint;
@@ -126,8 +126,8 @@ impl CoverageReachabilityFacts {
             Gate::NoMulti => rejects && purpose == CommandReadWriteKind::Otherwise,
             Gate::StandaloneRedirect => {
                 let mut versions = self.versions.iter();
-                let postpones = versions
-                    .any(|version| version.while_in_progress == RedirectDuringFailover::Postpone);
+                let postpones =
+                    versions.any(|version| version.while_in_progress == HandOverRule::MERGED);
                 let fits = outcome == CommandRefusalKind::Redirects
                     || (outcome == CommandRefusalKind::Postpones && postpones);
                 fits && is_replica && !self.cluster
@@ -139,6 +139,7 @@ impl CoverageReachabilityFacts {
                 rejects && is_replica && purpose != CommandReadWriteKind::Reads
             }
             Gate::StaleData => rejects && is_replica,
+            Gate::StatedRule => is_replica,
             Gate::PubSubContext | Gate::Loading | Gate::UnknownCommand => rejects,
             Gate::ClientPause => outcome == CommandRefusalKind::Postpones,
             Gate::ClusterRedirect => self.cluster && outcome != CommandRefusalKind::Postpones,

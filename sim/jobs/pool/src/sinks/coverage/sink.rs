@@ -8,7 +8,8 @@ use rebound_sim::results::Cause;
 use rebound_sim::scenario::{HostRole, Plan, Trigger, TriggerMessage};
 use rebound_sim::trace::{Event, OutgoingMessage, Record, ServerCoverage, Sink, TraceLevel};
 use rebound_sim::valkey::{
-    BusKind, Command, CommandKind, Flags, GateVerdict, Message, Reply, Request, Role, ServerEvent,
+    BusKind, Command, CommandKind, Flags, Gate, GateVerdict, Message, Reply, Request, Role,
+    ServerEvent,
 };
 
 use super::abstract_state::AbstractStateTracker;
@@ -135,6 +136,9 @@ impl Sink for CoverageSink<'_> {
                     GateVerdict::Passed => None,
                     GateVerdict::Redirected(gate, _) => {
                         Some((*gate, CommandRefusalKind::Redirects))
+                    }
+                    GateVerdict::Forwarded { .. } => {
+                        Some((Gate::StatedRule, CommandRefusalKind::Redirects))
                     }
                     GateVerdict::Postponed(gate) => Some((*gate, CommandRefusalKind::Postpones)),
                     GateVerdict::Rejected(gate, _) => Some((*gate, CommandRefusalKind::Rejects)),

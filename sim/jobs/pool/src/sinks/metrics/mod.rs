@@ -283,8 +283,10 @@ impl Sink for MetricsSink {
                 self.load.request(node, now);
             }
             // The node executes the commands again. One that is postponed again counts again.
-            Event::Node(node, ServerEvent::Released { .. }) => {
-                self.postponed.end(now, |held| held.node == node);
+            Event::Node(node, ServerEvent::Released { peer, .. }) => {
+                let is_released = |client| peer.is_none_or(|peer| peer == client);
+                self.postponed
+                    .end(now, |held| held.node == node && is_released(held.peer));
                 self.load.on_commands_released(now);
             }
             Event::Net(TcpEvent::Closed { from, to, .. }) => {

@@ -76,6 +76,9 @@ impl DecodedReplyBatch {
     /// Returns the event for the postponed commands that have run since the last call.
     pub(crate) fn take_released(&mut self) -> Option<ServerEvent> {
         let commands = std::mem::take(&mut self.released_commands);
-        (commands > 0).then_some(ServerEvent::Released { commands })
+        (commands > 0).then_some(ServerEvent::Released {
+            commands,
+            peer: None,
+        })
     }
 }

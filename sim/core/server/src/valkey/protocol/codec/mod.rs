@@ -790,6 +790,7 @@ pub fn print(
         | Command::ReplNewline
         | Command::ClusterSyncSlots(_)
         | Command::RestoreAsking { .. }
+        | Command::ForwardedFor { .. }
         | Command::Hello(_)
         | Command::Sentinel(SentinelQuery::IsPrimaryDown { .. })
         | Command::Psync { .. } => return Err(CommandEncodeError::ServersOwn),

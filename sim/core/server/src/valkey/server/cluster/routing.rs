@@ -348,6 +348,7 @@ impl Server {
             BlockingOperation::No
             | BlockingOperation::Postponed(_)
             | BlockingOperation::Released(_)
+            | BlockingOperation::Forwarded
             | BlockingOperation::Wait { .. } => {
                 return;
             }

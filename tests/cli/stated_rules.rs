@@ -1,0 +1,288 @@
+//! Rules for the hand-over that a scenario states, and the count of the requests that meet it.
+
+use itertools::iproduct;
+use serde_json::{Value, json};
+
+use crate::commands::assert_valid;
+use crate::inputs::assert_refused;
+use crate::program::Lab;
+use crate::sampling::one_in;
+
+const CIRCLE: &str = "hand-over: forward; target: forward";
+
+/// Returns a folder with `pair.json`, whose hand-over takes 160 ms, with the promotion after 140 ms.
+/// Its clients arrive all the while, because earlier writers are paused before the hand-over.
+fn pair(fields: Value) -> Lab {
+    let mut scenario = json!({
+        "name": "pair",
+        "version": "9.1",
+        "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
+        "network": {"paths": [{"from": "nodes", "to": "nodes", "latency": "20ms"}]},
+        "clients": [{
+            "name": "app", "count": 60, "start": "old", "library": "warm",
+            "arrive": {"from": "900ms", "to": "2200ms"},
+            "workload": {
+                "mix": {"get": 1, "set": 1}, "commands": 3,
+                "pace": {"closed": {"workers": 1, "think": "10ms"}},
+            },
+        }],
+        "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TO new 6379"]}}}],
+        "phases": {"faults_until": "2s", "load_until": "3s"},
+    });
+    for (name, value) in fields.as_object().expect("an object") {
+        scenario[name] = value.clone();
+    }
+    let lab = Lab::empty();
+    lab.write("pair.json", &scenario.to_string());
+    lab
+}
+
+/// Runs a command on `pair.json` with these overrides.
+fn report(lab: &Lab, command: &str, overrides: &[&str]) -> Value {
+    let mut arguments: Vec<&str> = command.split(' ').collect();
+    arguments.push("pair.json");
+    arguments.extend(overrides.iter().flat_map(|text| ["--set", text]));
+    lab.json(&arguments).1
+}
+
+fn run(lab: &Lab, overrides: &[&str]) -> Value {
+    report(lab, "run --no-advice", overrides)
+}
+
+fn words(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn explore_and_a_sweep_agree_on_the_rules_that_can_bounce() {
+    let at_once = ["redirect", "serve", "error TRYAGAIN", "forward", "hold"];
+    let limited = ["hold 10ms then redirect", "hold 10ms then forward"];
+    let at_target = at_once.map(|action| format!("; target: {action}"));
+    let rules = iproduct!(
+        at_once.into_iter().chain(limited),
+        at_target.into_iter().chain([String::new()]),
+        ["warm", "no-capa"]
+    );
+
+    let lab = pair(json!({}));
+    let mut outcomes = Vec::new();
+    for (action, at_target, library) in one_in(11, rules) {
+        let rule = format!("rule=hand-over: {action}{at_target}");
+        let library_override = format!("library={library}");
+        let overrides = [&rule, &library_override].map(String::as_str);
+
+        let waits = u8::from(limited.contains(&action));
+        let bounds = format!("explore --clients 1 --commands 1 --check bounce --waits {waits}");
+        let explored = report(&lab, &bounds, &overrides);
+        let can_bounce = !explored["checks"][0]["broken"].is_null();
+        assert!(can_bounce || explored["complete"] == true, "{overrides:?}");
+
+        let swept = report(&lab, "sweep --no-advice --seeds 0..4", &overrides);
+        assert!(swept["hand_overs"]["requests"].as_u64() > Some(0));
+        let has_bounced = !swept["findings"]["bounce"].is_null();
+        assert_eq!(can_bounce, has_bounced, "{overrides:?}");
+        outcomes.push(can_bounce);
+    }
+    assert!(outcomes.contains(&true) && outcomes.contains(&false));
+}
+
+#[test]
+fn the_printed_rule_of_a_version_has_its_trace() {
+    let lab = pair(json!({}));
+    for (version, base) in [
+        ("8.0.0-rc1", "merged"),
+        ("merged", "8.0.0-rc1"),
+        ("state-check", "8.0.0-rc1"),
+        ("7.2.7", "7.2.7"),
+        ("9.1+target-holds", "9.1"),
+    ] {
+        let (_, printed) = lab.json(&["versions", version]);
+        let rule = printed["behaviours"][0]["rule"].as_str().expect("a rule");
+        let own = run(&lab, &[&format!("version={version}")]);
+        let stated = run(&lab, &[&format!("version={base}"), &format!("rule={rule}")]);
+        assert_eq!(own["trace_hash"], stated["trace_hash"], "{version}");
+    }
+
+    // These reorder the gates, so only the name of the gate in the trace differs.
+    for version in ["pause-first", "combined"] {
+        let own = run(&lab, &[&format!("version={version}")]);
+        let stated = run(&lab, &["version=8.0.0-rc1", &format!("rule={version}")]);
+        for field in ["events", "groups", "hops", "findings_total"] {
+            assert_eq!(own[field], stated[field], "{version}: {field}");
+        }
+    }
+
+    let text = lab.run(&["versions", "combined"]).stdout;
+    let rule = "  rule:\n    hand-over reads: serve\n    hand-over writes: hold\n";
+    assert!(text.contains(rule), "{text}");
+}
+
+#[test]
+fn a_rule_applies_only_to_its_cases_and_the_most_specific_one_wins() {
+    let rule = json!({"hand-over": "error ERR", "hand-over plain writes": "error TRYAGAIN"});
+    let lab = pair(json!({"rules": {"refuse": rule}}));
+    let codes = |overrides: &[&str]| {
+        let report = run(&lab, overrides);
+        assert_valid(&lab, "run", &report);
+        let errors = report["errors"].as_object().expect("errors");
+        errors.keys().cloned().collect::<Vec<_>>().join(" ")
+    };
+
+    assert_eq!(codes(&[]), "");
+    assert_eq!(codes(&["rule=refuse"]), "ERR");
+    assert_eq!(codes(&["rule=hand-over plain: error ERR"]), "");
+    assert_eq!(
+        codes(&["rule=refuse", "library=no-capa"]),
+        "ERR READONLY TRYAGAIN"
+    );
+    assert_eq!(
+        codes(&["rule=hand-over: hold; after: forward", "library=no-capa"]),
+        ""
+    );
+}
+
+#[test]
+fn only_a_library_that_knows_tryagain_retries_it() {
+    let lab = pair(json!({"rule": "hand-over: error TRYAGAIN"}));
+    let failed = |library| run(&lab, &[library, "mix={\"get\": 1}"])["commands"]["failed"].as_u64();
+    assert_eq!(failed("library=redisson"), Some(0));
+    assert!(failed("library=jedis") > Some(0));
+}
+
+#[test]
+fn a_hold_ends_at_its_limit_even_in_a_pipeline() {
+    let lab = pair(json!({"rule": "hand-over: hold 30ms then serve"}));
+    let longest = |rule: &[&str]| {
+        let overrides = [&["mix={\"get\": 1}", "pipeline=3"], rule].concat();
+        let report = run(&lab, &overrides);
+        report["groups"][0]["reads"]["latency"]["max_ns"]
+            .as_u64()
+            .expect("a latency")
+            / 1_000_000
+    };
+    assert!((30..33).contains(&longest(&[])), "{}", longest(&[]));
+    assert!(longest(&["rule=none"]) > 100);
+}
+
+#[test]
+fn the_checks_follow_a_forwarded_command() {
+    let forward = "rule=hand-over: hold; after: forward";
+    let failover = json!({"command": {"node": "old", "run": ["FAILOVER TO new 6379"]}});
+    let lab = pair(json!({"timeline": [{"at": "500ms", "do": failover}]}));
+    let mixed = r#"mix={"get": 1, "incr": 1, "multi": 1, "lpush": 1, "blpop": 1}"#;
+    let late = r#"arrive={"from": "2s", "to": "2500ms"}"#;
+    let served = run(&lab, &[forward, mixed, late, "library=no-capa"]);
+    assert_eq!(served["verdict"], "clean", "{}", served["findings"]);
+    assert_eq!(served["commands"]["served"], 180);
+
+    // The new primary executes a write whose reply is lost, so the client sends it again.
+    let lab = pair(json!({"timeline": [
+        {"at": "500ms", "do": failover},
+        {"at": "2s", "do": {"reset": {"from": "old", "to": "new"}}},
+    ]}));
+    let busy = [forward, "mix={\"incr\": 1}", "commands=50"];
+    let repeated = run(&lab, &busy);
+    assert!(repeated["findings_total"]["duplicate-write"].as_u64() > Some(0));
+
+    let served_locally = run(&lab, &["rule=after: serve"]);
+    assert!(served_locally["writes"]["lost"].as_u64() > Some(0));
+}
+
+#[test]
+fn a_circle_of_forwards_is_found_shrunk_explained_and_kept() {
+    let lab = pair(json!({}));
+    let rule = format!("--set 'rule={CIRCLE}'");
+    let rebound = |arguments: &str| {
+        let ended = lab.shell(&format!("rebound {arguments}"));
+        (ended.code, words(&(ended.stdout + &ended.stderr)))
+    };
+
+    let (code, text) = rebound(&format!("run pair.json {rule}"));
+    assert_eq!(code, 1, "{text}");
+    assert!(text.contains("It was sent in a circle."), "{text}");
+    assert!(text.contains("A stated rule is a proposal"), "{text}");
+
+    let (_, text) = rebound(&format!("shrink pair.json {rule} --out small.json"));
+    let (_, small) = lab.json(&["run", "small.json", "--no-advice"]);
+    assert_eq!(small["findings"][0]["cause"], "forwarded", "{text}");
+    assert_eq!(small["stated_rule"], CIRCLE);
+    assert_eq!(small["clients"]["total"], 1);
+
+    let (_, text) = rebound("cause small.json");
+    assert!(text.contains("FAILOVER"), "{text}");
+    let (_, text) = rebound("replay small.json");
+    assert!(text.contains("forwards it to"), "{text}");
+
+    assert_eq!(
+        rebound(&format!("check pair.json {rule} --keep --seed 1")).0,
+        0
+    );
+    assert_eq!(rebound("check").0, 0);
+
+    let bounds = "--clients 1 --commands 1 --check bounce --out found";
+    assert_eq!(rebound(&format!("explore pair.json {rule} {bounds}")).0, 1);
+    assert_eq!(rebound("run found/pair-bounce.json --no-advice").0, 1);
+}
+
+#[test]
+fn a_mistake_in_a_rule_says_what_is_expected() {
+    let lab = pair(json!({"rules": {"mine": CIRCLE}}));
+    for (rule, part) in [
+        ("mien", "nearest: \"mine\""),
+        (
+            "hand-over forward",
+            "expected a case, a colon and an action",
+        ),
+        ("handover: hold", "no case \"handover\""),
+        ("hand-over reads writes: hold", "no case"),
+        ("target: proxy", "no action \"proxy\""),
+        ("target: error BUSY", "use ERR"),
+        (
+            "hand-over: hold 200ms",
+            "does not say what follows the limit",
+        ),
+        ("hand-over: hold 200 then serve", "duration \"200\""),
+        ("hand-over: hold 0 then serve", "above zero"),
+        ("after: hold", "would never end"),
+        (
+            "target reads: hold; target plain: serve",
+            "\"target reads plain\"",
+        ),
+        ("{}", "expected a mapping"),
+    ] {
+        let ended = lab.run(&["run", "pair.json", "--set", &format!("rule={rule}")]);
+        assert_refused(&ended, &[part]);
+    }
+
+    let unused = pair(json!({"rules": {"mine": {"after": "forwards"}}}));
+    assert_refused(
+        &unused.run(&["run", "pair.json"]),
+        &["pair.json:1:", "rules.mine.after"],
+    );
+    let in_cluster = lab.run(&["run", "cluster-resharding", "--set", "rule=merged"]);
+    assert_refused(&in_cluster, &["expected standalone servers"]);
+}
+
+#[test]
+fn a_report_says_how_many_requests_met_the_hand_over() {
+    let lab = pair(json!({}));
+    let text = |arguments: &str| words(&lab.shell(&format!("rebound {arguments}")).stdout);
+
+    // Each of these clients is held with its first read in the hand-over.
+    let readers = ["mix={\"get\": 1}", "count=7", "arrive=0", "commands=1000"];
+    let counts = json!({"total": 1, "met": 1, "requests": 7});
+    assert_eq!(run(&lab, &readers)["hand_overs"], counts);
+    let bouncing = run(&lab, &[&readers[..], &["version=8.0.0-rc1"]].concat());
+    assert_eq!(bouncing["hand_overs"], counts);
+    let swept = report(&lab, "sweep --seeds 0..3", &readers);
+    assert_eq!(
+        swept["hand_overs"],
+        json!({"total": 3, "met": 3, "requests": 21})
+    );
+    assert!(text("run pair.json").contains(" requests met the hand-over."));
+
+    for command in ["run", "sweep --seeds 0..3"] {
+        let early = text(&format!("{command} pair.json --set arrive=0"));
+        assert!(early.contains("The hand-over was not tested"), "{early}");
+    }
+}
