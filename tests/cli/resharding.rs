@@ -381,9 +381,9 @@ fn a_step_that_waits_for_a_resharding_is_described_as_such() {
     let scenario = json!({
         "name": "s",
         "cluster": {"shards": 3, "replicas": 0},
-        "clients": [{"name": "app", "library": "valkey-go-cluster", "workload": {"think": "100ms"}}],
+        "clients": [{"name": "app", "library": "valkey-go-cluster"}],
         "timeline": [
-            {"at": "1s", "do": {"reshard": {"from": "shard-0-0", "to": "shard-1-0", "slots": ["0-3"]}}},
+            {"at": "1s", "do": {"reshard": {"from": "shard-0-0", "to": "shard-1-0", "slots": ["0-99"]}}},
             {"then": true, "wait_for": {"is": "accepted"}, "do": {"crash": {"node": "shard-1-0"}}},
         ],
     });

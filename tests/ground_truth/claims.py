@@ -180,11 +180,13 @@ class Comparison:
                 self.require("never recovered", row["result"] == "failed", problem)
 
     def check_counts(self, row: dict, text: str, log: RunLog) -> None:
-        """A quotation must match as many lines as it counts. `*` stands for a word that varies."""
+        """A quotation must match as many lines as it counts. Only the name of the task can vary."""
         if not row.get("new_output"):
             return
-        for quoted, count in re.findall(r"\| (\S+ failed: [a-z ]+) \((once|[\d,]+ times),", text):
-            pattern = re.escape(quoted).replace(r"\*", r"\w+")
+        quotation = r"\| ((\S+)( failed: [a-z ]+)) \((once|[\d,]+ times)( with variations)?,"
+        for quoted, name, rest, count, varies in re.findall(quotation, text):
+            self.require("count", quoted in log.messages, f'"{quoted}" was never printed')
+            pattern = (r"\w+" if varies else re.escape(name)) + re.escape(rest)
             printed = sum(number for line, number in log.messages.items() if re.fullmatch(pattern, line))
             claimed = parse_count(count)
             self.require("count", claimed == printed, f'"{quoted}" has {printed} lines, not {claimed}')

@@ -106,12 +106,14 @@ fn body(
     layout
 }
 
-/// Adds the cause of the worst bounce and its traffic, whoever owns it.
+/// Adds the cause of the worst bounce, whoever owns it.
 fn add_bounce(layout: &mut OneScreenReport, out: &Output, report: &TestReport) {
     if let Some(cause) = suite::bounce_cause(report) {
         layout.required(wrap(&cause, ""));
     }
+    // The traffic of a test that does not pass is that of its worst cause.
     if !out.quiet()
+        && report.verdict == Verdict::Clean
         && let Some((_, finding)) = suite::worst_bounce(report)
         && let Some(found) = finding
             .diagnosis

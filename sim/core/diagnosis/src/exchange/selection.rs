@@ -27,6 +27,14 @@ enum EntryRank {
     OtherDial,
 }
 
+/// An entry that may be quoted.
+struct RankedEntry {
+    rank: EntryRank,
+    /// Its place in the log.
+    index: usize,
+    entry: WireEntry,
+}
+
 /// The state in which an episode's entries are read.
 #[derive(Default)]
 struct EntryRanker<'a> {
@@ -133,12 +141,12 @@ pub(super) fn select(episode: &Episode<'_>, only_failures: bool) -> (Vec<WireEnt
     let mut chosen = fold(episode, later);
 
     // The failures that went on for longest are the ones that the client did not overcome.
-    chosen.sort_by_key(|(rank, _, entry)| (*rank, Reverse(entry.last_at_ns)));
+    chosen.sort_by_key(|one| (one.rank, Reverse(one.entry.last_at_ns)));
     let failures = chosen
         .iter_mut()
-        .filter(|(rank, ..)| *rank == EntryRank::Failure);
-    for (rank, ..) in failures.skip(MAX_FAILURES) {
-        *rank = EntryRank::Query;
+        .filter(|one| one.rank == EntryRank::Failure);
+    for lesser in failures.skip(MAX_FAILURES) {
+        lesser.rank = EntryRank::Query;
     }
 
     let is_previous = |entry: &WireEntry| entry.connection == later[0].connection;
@@ -147,30 +155,32 @@ pub(super) fn select(episode: &Episode<'_>, only_failures: bool) -> (Vec<WireEnt
         && let Some(index) = earlier.iter().rposition(is_previous)
         && is_for_keys(&earlier[index])
     {
-        chosen.push((EntryRank::Reaction, index, earlier[index].clone()));
+        chosen.push(RankedEntry {
+            rank: EntryRank::Reaction,
+            index,
+            entry: earlier[index].clone(),
+        });
     }
 
-    chosen.retain(|(rank, ..)| !only_failures || *rank <= EntryRank::Failure);
-    chosen.sort_by_key(|(rank, index, _)| (*rank, *index));
+    chosen.retain(|one| !only_failures || one.rank <= EntryRank::Failure);
+    chosen.sort_by_key(|one| (one.rank, one.index));
     chosen.truncate(MAX_ENTRIES);
-    chosen.sort_by_key(|(_, index, _)| *index);
+    chosen.sort_by_key(|one| one.index);
 
-    let first = chosen.first().map_or(0, |(_, index, _)| *index);
-    let until = chosen.iter().map(|(.., entry)| entry.last_at_ns).max();
+    let first = chosen.first().map_or(0, |one| one.index);
+    let until = chosen.iter().map(|one| one.entry.last_at_ns).max();
     let period = episode.log.entries[first..].iter();
     let events = period
         .take_while(|entry| Some(entry.at_ns) <= until)
         .count();
-    let counted: u64 = chosen.iter().map(|(.., entry)| entry.times).sum();
-    let entries = chosen
-        .into_iter()
-        .map(|(.., entry)| shortened(episode, entry));
+    let counted: u64 = chosen.iter().map(|one| one.entry.times).sum();
+    let entries = chosen.into_iter().map(|one| shortened(episode, one.entry));
     (entries.collect(), (events as u64).saturating_sub(counted))
 }
 
 /// Reads `entries` from the first failure until the client is served after the last one. Returns the
-/// first entry of each kind, after its rank and its index in the log.
-fn fold(episode: &Episode<'_>, entries: &[WireEntry]) -> Vec<(EntryRank, usize, WireEntry)> {
+/// first entry of each kind.
+fn fold(episode: &Episode<'_>, entries: &[WireEntry]) -> Vec<RankedEntry> {
     let with_keys = entries.iter().filter(|entry| is_for_keys(entry));
     let mut ranker = EntryRanker {
         data_connections: with_keys.map(|entry| entry.connection).collect(),
@@ -195,14 +205,18 @@ fn fold(episode: &Episode<'_>, entries: &[WireEntry]) -> Vec<(EntryRank, usize, 
             [] => vec![format!("{:?}", entry.event)],
             requests => requests.iter().map(likeness).collect(),
         };
-        let (best, first_index, first) = kinds
+        let first = kinds
             .entry((&entry.server, likeness, is_served && has_subject(entry)))
-            .or_insert_with(|| (rank, index, entry.clone()));
-        *best = rank.min(*best);
+            .or_insert_with(|| RankedEntry {
+                rank,
+                index,
+                entry: entry.clone(),
+            });
+        first.rank = rank.min(first.rank);
 
-        if !is_served && index > *first_index {
-            first.times += 1;
-            first.last_at_ns = entry.at_ns;
+        if !is_served && index > first.index {
+            first.entry.times += 1;
+            first.entry.last_at_ns = entry.at_ns;
         }
         if is_served && index > episode.last {
             break;
