@@ -3,13 +3,11 @@
 use rebound_batch::explain::{ExplainedOutage, OutagePhaseCause};
 use rebound_batch::program_test::TestFinding;
 use rebound_sim::results::{Cause, CheckId, Owner};
-use rebound_sim::scenario::QuotedName;
 use rebound_trial::judge::ReasonKind;
-use rebound_trial::late_errors::{LateErrors, REACTION_TIME};
 
-use super::format::{count, short_span};
+use super::format::short_span;
 use super::row::main_phase;
-use super::summary::{outages, short_time};
+use super::summary::outages;
 
 /// The sentences that replace those of findings whose evidence is offsets and microseconds.
 const PLAIN_CAUSES: [(Cause, &str); 7] = [
@@ -78,29 +76,6 @@ pub(super) fn cause_in_outage(
     } else {
         None
     }
-}
-
-/// Describes the replies that one node kept giving to one command.
-pub(super) fn describe_late_errors(errors: &LateErrors) -> String {
-    let server = match &errors.node {
-        Some(node) if errors.is_replica => format!("the replica {}", QuotedName(node)),
-        Some(node) => QuotedName(node).to_string(),
-        None => "a Sentinel".to_owned(),
-    };
-    let usual = if errors.is_usual {
-        " The program got that error before the failover too."
-    } else {
-        ""
-    };
-
-    format!(
-        "Over {REACTION_TIME} after the recovery, {server} still answered {} with {} ({}, last at \
-         {}).{usual}",
-        errors.command,
-        errors.code,
-        count(errors.count, "time"),
-        short_time(errors.last_at_ns)
-    )
 }
 
 /// Returns the length of an outage, and its main obstacle.

@@ -82,7 +82,7 @@ pub fn causes_after_resend(options: &str, request: &str, delay: f32) -> Vec<Stri
 }
 
 #[test]
-fn a_phase_has_the_stale_knowledge_its_remedy_and_its_own_count() {
+fn a_phase_has_the_stale_knowledge_and_its_remedy() {
     let dns = json!({
         "names": [{"name": "db", "leads_to": "a"}], "dns": {"records": [{"name": "db"}]},
         "clients": [{"name": "app", "start": "db"}],
@@ -113,13 +113,6 @@ fn a_phase_has_the_stale_knowledge_its_remedy_and_its_own_count() {
         let why = phase["why"].as_str().unwrap();
         assert_in_order(why, &[query, "never again"]);
         assert_eq!([&phase["owner"], &phase["remedy"]], ["client", remedy]);
-        let count: u64 = why.split(' ').find_map(|it| it.parse().ok()).unwrap();
-        let phases = run["outages"][0]["phases"].as_array().unwrap().iter();
-        let length: u64 = phases
-            .filter(|it| it["why"] == why)
-            .filter_map(|it| it["length_ns"].as_u64())
-            .sum();
-        assert!(count.abs_diff(length / 500_000_000) <= 1, "{phase}");
     }
 }
 
@@ -170,7 +163,7 @@ fn a_missing_script_fails_a_transaction() {
         &output(&lab, &arguments, 1),
         &[
             "never recovered",
-            "27 attempts did not succeed",
+            "no write was served",
             "NOSCRIPT",
             "| 27 failed",
         ],
@@ -310,7 +303,10 @@ fn a_consumer_that_sleeps_after_an_error_has_its_own_outage() {
 fn other_writes_do_not_end_the_outage_of_a_missing_script() {
     let run = report(&lab(&hand_over()), &run("script_among_writes"));
     assert!(run["groups"][0]["writes"]["longest_outage_ns"].as_u64() > Some(13_000_000_000));
-    assert_in_order(&run["findings"].to_string(), &["NOSCRIPT errors"]);
+    assert_in_order(
+        &run["findings"].to_string(),
+        &["errors: the client got", "NOSCRIPT"],
+    );
 }
 
 #[test]

@@ -26,7 +26,6 @@ fn a_failure_gets_each_option_once_with_its_price_and_the_timeout_cures_it() {
     assert_in_order(
         &text,
         &[
-            "remedy Apply the recipe for redis-py",
             "Options for redis-py",
             "[timeout] Price: A call",
             "\"socket_timeout\": 8,",
@@ -107,7 +106,6 @@ fn a_failure_that_the_recipe_keeps_is_a_fault_of_the_library() {
             "No option makes Lettuce leave a frozen server",
         ],
     );
-    assert!(!text.contains("Apply the recipe"), "{text}");
     assert!(!text.contains("try that release"), "{text}");
 }
 
@@ -160,8 +158,7 @@ fn a_worker_that_has_exited_is_not_blamed_on_its_library() {
 
     let command = "test --version 9.1 --max-time 0 --duration 5s --failover crash -- bash app.sh";
     let text = output(&lab, command, 1);
-    assert_in_order(&text, &["remedy A process of the program exited"]);
-    assert!(!text.contains("Apply the recipe"), "{text}");
+    assert_in_order(&text, &["A child process of the program", "exited"]);
 }
 
 #[test]
@@ -216,7 +213,7 @@ fn a_backoff_beyond_the_records_ttl_is_the_programs_delay() {
         &text,
         &[
             "resolved to an old address",
-            "had sent nothing since `old` refused",
+            "had sent no such request since `old` refused",
         ],
     );
 }

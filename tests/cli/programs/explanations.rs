@@ -7,9 +7,8 @@ use crate::explanations::input;
 
 const RUN: &str = "s.json -- python3 -S stubborn.py";
 
-/// Promotes `b` and applies `action`. Returns the phase that covers nine tenths of the outage, and
-/// the number of times that the program saw `failure`.
-fn main_phase(action: &Value, failure: &str) -> (String, String) {
+/// Promotes `b` and applies `action`. Returns the phase that covers nine tenths of the outage.
+fn main_phase(action: &Value) -> String {
     let lab = lab_with(json!([
         {"at": "510ms", "do": {"command": {"node": "b", "run": ["REPLICAOF NO ONE"]}}},
         {"at": "520ms", "do": action},
@@ -22,28 +21,23 @@ fn main_phase(action: &Value, failure: &str) -> (String, String) {
     let mut phases = outage["phases"].as_array().unwrap().iter();
     let total: u64 = phases.clone().map(length).sum();
     let main = phases.find(|phase| length(phase) > total / 10 * 9);
-    let why = main.unwrap_or_else(|| panic!("{outage}"))["why"].to_string();
-    let log = lab
-        .shell(&format!("rebound replay --kind log {RUN}"))
-        .stdout;
-    let (_, rest) = log.split_once(&format!("{failure}=")).expect(&log);
-    (why, rest.lines().next().unwrap().to_owned())
+    main.unwrap_or_else(|| panic!("{outage}"))["why"].to_string()
 }
 
 #[test]
 fn the_time_between_rejected_writes_is_charged_to_the_rejection() {
     let demote = json!({"command": {"node": "a", "run": ["REPLICAOF b 6379"]}});
-    let (why, count) = main_phase(&demote, "READONLY");
-    let expected = format!("app kept writing to `a`, which answered READONLY {count} times");
-    assert!(why.contains(&expected), "{why}, {count}");
+    let why = main_phase(&demote);
+    let expected = "app kept writing to `a`, which answered READONLY";
+    assert!(why.contains(expected), "{why}");
+    assert!(!why.contains("times"), "{why}");
 }
 
 #[test]
-fn refused_connections_are_counted() {
-    let (why, count) = main_phase(&json!({"crash": {"node": "a"}}), "ConnectionRefusedError");
-    let expected =
-        format!("app kept connecting to `a`, which refused the connection {count} times");
-    assert!(why.contains(&expected), "{why}, {count}");
+fn the_time_between_refused_connections_is_charged_to_the_refusal() {
+    let why = main_phase(&json!({"crash": {"node": "a"}}));
+    let expected = "app kept connecting to `a`, which refused the connection";
+    assert!(why.contains(expected), "{why}");
 }
 
 #[test]

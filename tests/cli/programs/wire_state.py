@@ -117,36 +117,6 @@ def reads_without_readonly() -> None:
             print("error:", reply)
 
 
-def keeps_its_node(refreshes: bool) -> None:
-    """Writes to the first owner of its slot whatever happens, with or without new slot maps."""
-    connection = Connection(ask_for_primary(SEEDS[1], 0))
-    for number in ticks(0.5):
-        if isinstance(exchange(connection, "SET", KEY, number), ErrorReply) and refreshes:
-            ask_for_primary(SEEDS[1], 0)
-
-
-def asks_for_the_batch() -> None:
-    """Sends its whole batch to the target of an `ASK`, although its keys have two slots."""
-    connection = Connection(ask_for_primary(SEEDS[1], 0))
-    # The second key is in the same shard.
-    batch = [("GET", KEY), ("LLEN", "{f}list")]
-    for _ in ticks():
-        connection.send(batch)
-        reply, _ = connection.read(), connection.read()
-        if not isinstance(reply, ErrorReply):
-            continue
-
-        target = Connection(parse_address(reply.split()[-1]))
-        if reply.startswith("MOVED"):
-            target.call(*batch[0])
-            continue
-        for command in batch:
-            target.call("ASKING")
-            reply = exchange(target, *command)
-            if isinstance(reply, ErrorReply):
-                print("error:", reply)
-
-
 def refreshes_rarely() -> None:
     """Looks up its seeds once, and then dials the addresses of a map that it renews every 15 s.
     A dial in the background is still unanswered when it ends."""
@@ -219,9 +189,6 @@ PROGRAMS = {
     "announces-once": announces_once,
     "spins-by-the-byte": spins_by_the_byte,
     "reads-without-readonly": reads_without_readonly,
-    "keeps-its-map": lambda: keeps_its_node(refreshes=False),
-    "ignores-its-map": lambda: keeps_its_node(refreshes=True),
-    "asks-for-the-batch": asks_for_the_batch,
     "refreshes-rarely": refreshes_rarely,
     "goes-by-shards": goes_by_shards,
 }

@@ -21,6 +21,7 @@ struct StoredOutage {
     request: Option<String>,
     spread: Option<OutageSpread>,
     shard: Option<String>,
+    last_served_ns: Option<u64>,
     since_ns: u64,
     until_ns: u64,
     ended: bool,

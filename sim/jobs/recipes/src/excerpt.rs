@@ -256,7 +256,11 @@ impl FittedRecipe {
     }
 
     /// Returns what the scorecard shows about a symptom of the program in one failover.
-    pub fn scorecard_result(&self, failover: &str, symptom: RecipeSymptom) -> ScorecardResult {
+    pub(crate) fn scorecard_result(
+        &self,
+        failover: &str,
+        symptom: RecipeSymptom,
+    ) -> ScorecardResult {
         let Some(row) = self.scorecard_row(failover) else {
             return ScorecardResult::Unmeasured;
         };
@@ -270,7 +274,7 @@ impl FittedRecipe {
     }
 
     /// Returns the time in which a program must recover to pass in the scorecard.
-    pub fn allowed_recovery_seconds(&self) -> u64 {
+    fn allowed_recovery_seconds(&self) -> u64 {
         self.recipe.header.recovery_seconds(&self.usage.mode)
     }
 
@@ -294,10 +298,14 @@ impl FittedRecipe {
                      {failovers}{scope}.",
                     self.allowed_recovery_seconds()
                 ),
-                ScorecardResult::Absent => format!(
-                    "In the scorecard, {name} {tested} passes {failovers}{scope}, even with its \
-                     defaults."
-                ),
+                // Another program's pass says nothing about this one, unless the releases differ.
+                ScorecardResult::Absent => match self.outdated_version(tested) {
+                    Some(installed) => format!(
+                        "In the scorecard, {name} {tested} passes {failovers}{scope}, even with \
+                         its defaults. The program has {installed}, so try that release."
+                    ),
+                    None => continue,
+                },
                 ScorecardResult::Unmeasured => {
                     format!("The scorecard has no comparable run for {failovers}.")
                 }
@@ -306,17 +314,20 @@ impl FittedRecipe {
                      {name} itself, also in {tested}."
                 ),
             });
-
-            // The version of a framework's program is that of its client library.
-            if *result == ScorecardResult::Absent
-                && self.library.built_on.is_none()
-                && self.usage.predates(LibraryVersion::parse(tested))
-                && let Some(installed) = self.usage.version
-            {
-                sentences.push(format!("The program has {installed}, so try that release."));
-            }
         }
         sentences.join(" ")
+    }
+
+    /// Returns the version of the program's library, if it is older than the `tested` one.
+    fn outdated_version(&self, tested: &str) -> Option<LibraryVersion> {
+        // The version of a framework's program is that of its client library.
+        let is_outdated =
+            self.library.built_on.is_none() && self.usage.predates(LibraryVersion::parse(tested));
+        if is_outdated {
+            self.usage.version
+        } else {
+            None
+        }
     }
 
     /// Returns the limits of the recipe in the program's mode that concern its workloads.
@@ -340,6 +351,7 @@ impl FittedRecipe {
 
         let mut notes: Vec<String> = self.timeout_note().into_iter().collect();
         notes.push(self.scorecard_note(&by_result));
+        notes.retain(|note| !note.is_empty());
 
         // A library that cannot follow REDIRECT fails in that mode, where no scorecard has run it.
         let remaining = by_result

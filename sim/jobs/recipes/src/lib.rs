@@ -29,7 +29,7 @@ pub use {
     detection::{DetectedLibraries, LibraryEvidence},
     excerpt::{FailedFailovers, FittedRecipe, PricedOption, RecipeExcerpt},
     libraries::{KnownLibrary, PresetRange},
-    scorecard::{RecipeSymptom, ScorecardResult},
+    scorecard::RecipeSymptom,
     source::{ClientRecipe, RecipeSyntaxError},
     usage::{CONNECT_TIMEOUT, RecipeTag, RecipeUse},
     version::LibraryVersion,

@@ -20,7 +20,7 @@ pub enum RecipeSymptom {
 
 /// The scorecard's evidence about one symptom in one failover. A greater value promises less.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ScorecardResult {
+pub(crate) enum ScorecardResult {
     /// The defaults have the symptom, and the recipe does not.
     Fixed,
     /// Neither has it.

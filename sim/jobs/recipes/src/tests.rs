@@ -210,7 +210,7 @@ fn the_tested_release_is_advised_only_if_it_passes_with_its_defaults() {
 
     program.version = LibraryVersion::parse("8.2.1");
     let text = notes("redis-py", &program, "silent-host", Stuck);
-    assert!(text.ends_with("even with its defaults."), "{text}");
+    assert!(!text.contains("passes"), "{text}");
 }
 
 #[test]
@@ -242,7 +242,7 @@ fn each_failure_that_a_recipe_keeps_is_explained_by_a_limit() {
             .header;
 
         let results = [Stuck, RepeatedWrite].map(|symptom| row.result(symptom, &program));
-        if results.contains(&ScorecardResult::Remains) {
+        if results.contains(&crate::scorecard::ScorecardResult::Remains) {
             let limits = header
                 .limits
                 .iter()

@@ -16,6 +16,7 @@ use rebound_net::TcpEvent;
 use rebound_scenario::results::{Cause, Finding, RunReport, StepReport, UnjudgedRepeat};
 use rebound_scenario::scenario::programs::ProgramExecution;
 use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
+use rebound_scenario::scenario::steps::StepSpec;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
 use rebound_server::valkey::{NodeId, Role, ServerEvent};
 
@@ -114,6 +115,13 @@ pub struct TrialRun {
 }
 
 impl TrialRun {
+    /// Returns the role that a node had last reported by `time`.
+    pub fn role_at(&self, node: NodeId, time: Time) -> Option<Role> {
+        let mut reports = self.events.roles.iter();
+        let (.., role) = reports.rfind(|(at, id, _)| *id == node && *at <= time)?;
+        Some(*role)
+    }
+
     /// Returns whether the run reached its end, and every step took effect.
     pub fn is_complete(&self) -> bool {
         !self.is_cut_short() && !self.report.steps.iter().any(StepReport::failed)
@@ -165,13 +173,20 @@ impl TrialRun {
         programs.flat_map(|traffic| &traffic.unjudged_repeats)
     }
 
-    /// Returns the start of the failover. A drill first stops the Sentinels that are already down.
+    /// Returns the start of the failover. A drill first stops the Sentinels that are already down, and
+    /// gives the servers their running settings.
     pub fn began_at(&self) -> Time {
+        let written = &self.plan.document.timeline;
         let due = self
             .events
             .step_times
             .iter()
-            .filter(|(index, _)| !stops_sentinel(&self.plan.timeline[**index]));
+            .filter(|(index, _)| !stops_sentinel(&self.plan.timeline[**index]))
+            .filter(|(index, _)| {
+                !written
+                    .get(**index)
+                    .is_some_and(StepSpec::sets_running_values)
+            });
         due.map(|(_, at)| *at).min().unwrap_or_default()
     }
 

@@ -72,7 +72,7 @@ impl TrialRun {
                 continue;
             };
             let client = self.plan.client_name(seen.client);
-            let of_writes = seen.kind == ReadOrWrite::Write;
+            let of_writes = seen.is_of_writes();
             let is_same = |outage: &&mut ExplainedOutage| {
                 outage.client == client
                     && outage.of_writes == of_writes

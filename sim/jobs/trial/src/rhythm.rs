@@ -96,6 +96,14 @@ impl RequestLog {
         })
     }
 
+    /// Returns whether the last request of this kind was sent after `time`, and did not fail.
+    pub(crate) fn is_served_after(&self, pattern: &str, time: Time) -> bool {
+        let mut requests = self.0.iter();
+        let last = requests
+            .rfind(|request| RequestTrigger::matches_label(pattern, &request.label(&request.key)));
+        last.is_some_and(|request| request.sent_at > time && !request.is_refused)
+    }
+
     /// Returns the rhythm of each command and key that occurs more than once.
     fn by_key(&self) -> impl Iterator<Item = RequestRhythm> {
         let mut times = BTreeMap::<_, Vec<_>>::new();

@@ -3,9 +3,7 @@
 use rebound_diagnosis::events::ClientOutage;
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{
-    Cause, CheckId, Finding, JudgedExtent, Owner, ReadOrWrite, RunHarm, RunReport,
-};
+use rebound_scenario::results::{Cause, CheckId, Finding, JudgedExtent, Owner, RunHarm, RunReport};
 use rebound_scenario::scenario::Plan;
 
 use crate::figures::{FailoverFigures, OutageLength};
@@ -63,7 +61,7 @@ impl MeasuredOutage {
 
         MeasuredOutage {
             client: plan.client_name(outage.client),
-            of_writes: outage.kind == ReadOrWrite::Write,
+            of_writes: outage.is_of_writes(),
             of_probe: is_probe(&plan.groups[group].name),
             has_ended: outage.has_ended,
             observed_ns,

@@ -12,6 +12,7 @@ use crate::facts::{
 use crate::figures::{FailoverFigures, OutageLength};
 use crate::measure::MeasuredTrial;
 use crate::observation::{TrialRun, last_contact};
+use crate::output::recovered_at;
 use crate::rhythm::{RequestLog, RequestSilence};
 use crate::tally::{MeasuredOutage, count_duplicates, harm_without_probes, is_old_loss};
 
@@ -97,16 +98,22 @@ impl MeasuredTrial {
     /// Returns the outage of each regular request that never resumed. It has no phases.
     fn stopped_work_outages(&self) -> Vec<MeasuredOutage> {
         let run = &self.runs[0];
+        let log = RequestLog::of(&run.plan);
         let mut outages = Vec::new();
         for (request, silence) in &self.silences {
             let RequestSilence::Stopped(last) = *silence else {
                 continue;
             };
 
+            // Work that was served again after the failover has recovered, and stopped only later.
+            if recovered_at(run).is_some_and(|at| log.is_served_after(request, at)) {
+                continue;
+            }
+
             let observed_ns = run.plan.limits.load_until.since(last.max(run.began_at())).0;
             outages.push(MeasuredOutage {
                 client: request.clone(),
-                of_writes: RequestLog::of(&run.plan).may_write(request),
+                of_writes: log.may_write(request),
                 of_probe: false,
                 has_ended: false,
                 observed_ns,

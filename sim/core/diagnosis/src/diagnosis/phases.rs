@@ -570,7 +570,10 @@ fn external_obstacle(
     }
 
     if let Some(failure) = client.failure_if_attempted_now(state, available, now) {
-        return Some(client.failure_obstacle(state, available, failure));
+        let obstacle = client.failure_obstacle(state, available, failure);
+        if !client.contradicts_silence(&obstacle) {
+            return Some(obstacle);
+        }
     }
 
     let has_work_under_way = client.last_contact.is_some() || !client.peers.is_empty();

@@ -1,10 +1,8 @@
-//! The sentences for the state on the wire: the reasons for redirects, and lost settings.
+//! The sentences for the state on the wire: wrong slot maps, and lost settings.
 
 use rebound_client::ClientId;
 use rebound_engine::Time;
-use rebound_scenario::scenario::programs::wire_state::{
-    ConnectionSetting, ExplainedRedirect, LostSetting, RedirectReason,
-};
+use rebound_scenario::scenario::programs::wire_state::{ConnectionSetting, LostSetting};
 use rebound_server::valkey::{CommandKind, NodeId};
 
 use super::Wording;
@@ -23,53 +21,6 @@ impl Wording<'_> {
         } else {
             self.0.groups[self.0.group_of(client.0).0].name.clone()
         }
-    }
-
-    /// Says why a request was redirected. `count` is the number of such redirects, if that matters.
-    pub fn redirect_reason(self, redirect: &ExplainedRedirect, count: Option<u64>) -> String {
-        let from = self.node(redirect.from);
-        let to = self.node(redirect.to);
-        let how_often = count.map_or(String::new(), |count| format!(" {}", times(count)));
-
-        let reason = match &redirect.reason {
-            RedirectReason::LacksReadonly {
-                revoked_at,
-                granted_at,
-            } => {
-                let until = granted_at.map_or(String::new(), |at| format!(" until {}", moment(at)));
-                let revoked = revoked_at.map(|at| format!("READWRITE at {}, and ", moment(at)));
-                format!(
-                    "{from} was a replica, and the connection sent {}no READONLY{until}",
-                    revoked.unwrap_or_default()
-                )
-            }
-            RedirectReason::OldMap(at) => {
-                format!("the client's last slot map, from {}, was old", moment(*at))
-            }
-            RedirectReason::IgnoredMap {
-                received_at,
-                follows_ask,
-            } => {
-                let choice = if *follows_ask {
-                    format!("sent the request to {from} after an ASK for another slot")
-                } else {
-                    format!("chose {from}")
-                };
-                let at = moment(*received_at);
-                format!("the client's slot map had named {to} since {at}, but the client {choice}")
-            }
-            RedirectReason::WrongMap(command, owner) => format!(
-                "the client had fetched the slot map, but {}",
-                self.wrong_slot_map(*command, *owner)
-            ),
-            RedirectReason::WrongTarget => {
-                format!("{from} had not learned that {to} had been replaced")
-            }
-        };
-
-        let client = self.subject(redirect.client);
-        let request = &redirect.request;
-        format!("{from} redirected {request} of {client} to {to}{how_often}: {reason}.")
     }
 
     /// Returns a clause about a server's reply that listed no owner for a slot, or a former one.
@@ -92,6 +43,11 @@ impl Wording<'_> {
                     "{request} ran in database {before} before a reconnect, and {} in database \
                      {after} from {since} on: the new connection had sent no SELECT {before}.",
                     times(lost.executed)
+                );
+            }
+            ConnectionSetting::Readonly => {
+                return format!(
+                    "At {since}, a replica redirected {request} on a connection without READONLY."
                 );
             }
             ConnectionSetting::User(user) => format!("logged in as \"{user}\""),

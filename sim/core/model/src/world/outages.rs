@@ -80,8 +80,10 @@ pub(super) struct ClientOutageTracker {
     /// The outages of a real client that are long enough to be judged one by one.
     notable: Vec<OutagePeriod>,
     /// The outages of a real client's consumer or of one kind of its requests, which must not hide
-    /// those of its other commands.
+    /// those of its other commands, and those that have stopped all shards.
     pub(super) of_parts: Vec<ClientOutage>,
+    /// See [`ClientOutage::only_reads`].
+    pub(super) only_reads: bool,
 }
 
 /// Consecutive failed commands for one target.
@@ -192,6 +194,7 @@ impl ClientOutageTracker {
         self.ongoing_outages.clear();
         self.served_after_silence.clear();
         self.of_parts.clear();
+        self.only_reads = false;
         (self.longest, self.notable) = Default::default();
     }
 
@@ -210,6 +213,10 @@ impl ClientOutageTracker {
     ) -> impl Iterator<Item = ClientOutage> {
         (self.longest.iter().chain(&self.notable))
             .filter_map(move |period| period.of(client, kind))
+            .map(|outage| ClientOutage {
+                only_reads: self.only_reads,
+                ..outage
+            })
             .chain(self.of_parts.iter().copied())
     }
 

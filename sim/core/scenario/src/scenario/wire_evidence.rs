@@ -216,15 +216,3 @@ pub struct SubscriberSilence {
     /// The node that accepted the last of those messages.
     pub publishing_node: Option<NodeId>,
 }
-
-/// An error or a redirect that has reached a real client.
-#[derive(Clone, Debug)]
-pub struct ErrorReply {
-    pub at: Time,
-    /// `None` for a Sentinel.
-    pub node: Option<NodeId>,
-    /// The name of the request that it answered, in upper case.
-    pub command: String,
-    /// Its first word.
-    pub code: String,
-}

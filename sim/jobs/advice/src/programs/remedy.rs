@@ -4,11 +4,10 @@
 //! option of a library, because the traffic does not show which options a program lacks.
 
 use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage};
-use rebound_engine::Duration;
-use rebound_recipes::{RecipeSymptom, ScorecardResult};
+use rebound_recipes::RecipeSymptom;
 use rebound_sim::results::{Cause, CheckId, Finding, Owner};
 use rebound_sim::scenario::{NodePlan, Plan};
-use rebound_sim::valkey::{NodeId, version_named};
+use rebound_sim::valkey::NodeId;
 use rebound_trial::facts::FindingFact;
 use rebound_trial::judge::{ReasonKind, TrialReason};
 use rebound_trial::limits::LimitKind;
@@ -17,10 +16,7 @@ use rebound_trial::rhythm::RequestLog;
 use rebound_trial::site::replicas_of;
 
 use super::ClientProfile;
-use crate::change::ChangeSet;
 use crate::client_sentences::general_sentence;
-use crate::remedy::Situation;
-use crate::symptom::HarmSymptoms;
 
 pub const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the password in \
     REBOUND_PASSWORD, so that it authenticates on every new connection.";
@@ -60,9 +56,6 @@ const UPGRADE_FOR_PAUSE: &str = "Upgrade the servers to the latest patch of Redi
 const REPLACE_SERVERS: &str = "The client did fetch the slot map, but the server's answer was \
     wrong. Repeat the test with another release of the server.";
 
-const KEEP_CHILD_ALIVE: &str = "A process of the program exited with an error. Catch that error \
-    and retry, or run the process under a supervisor.";
-
 const WITHOUT_RECIPE: &str = "Rebound has no recipe for this client. \
     docs/how-to/configure-your-client.md lists the settings that any client needs.";
 
@@ -77,10 +70,9 @@ pub fn recipe_symptom(kind: ReasonKind) -> Option<RecipeSymptom> {
     }
 }
 
-/// Returns the remedies for one `reason` why `failover` does not pass. The list may be empty.
+/// Returns the remedies for one `reason` why a failover does not pass. The list may be empty.
 pub fn program_remedies(
     run: &TrialRun,
-    failover: &str,
     reason: &TrialReason,
     profile: &ClientProfile,
 ) -> Vec<String> {
@@ -89,50 +81,18 @@ pub fn program_remedies(
     }
 
     let mut remedies = Vec::new();
-    remedies.extend(change_code(run, reason).map(str::to_owned));
-    if remedies.is_empty() {
-        let mut findings = run.report.findings.iter();
-        remedies.extend(findings.find_map(|finding| change_servers(run, finding)));
+    if let Some(remedy) = change_code(run, reason) {
+        remedies.push(remedy.to_owned());
     }
 
-    let Some(symptom) = recipe_symptom(reason.kind()) else {
-        return remedies;
-    };
-    let is_stuck = symptom == RecipeSymptom::Stuck;
+    let is_stuck = reason.kind() == ReasonKind::Check(CheckId::StuckClient);
     if is_stuck && has_fetched_wrong_map(run, reason) {
         remedies.push(REPLACE_SERVERS.to_owned());
     }
-
-    let recipes = profile.recipes();
-    if is_stuck && recipes.is_empty() && remedies.is_empty() {
+    if is_stuck && remedies.is_empty() && profile.recipes().is_empty() {
         remedies.push(WITHOUT_RECIPE.to_owned());
     }
-    for recipe in recipes {
-        let is_futile = recipe.scorecard_result(failover, symptom) == ScorecardResult::Remains;
-        if is_futile || recipe.seems_applied() {
-            continue;
-        }
-
-        // The scorecard would pass this program as it is, so it is no evidence of a gain.
-        let allowed = Duration::secs(recipe.allowed_recovery_seconds());
-        if is_stuck && recovers_within(run, allowed) {
-            remedies.push(format!(
-                "The recipe for {} may not shorten this wait, because the scorecard allows \
-                 {allowed}. If the program has the recipe, shorten its timeouts or reduce its \
-                 retries.",
-                recipe.title()
-            ));
-        } else {
-            remedies.push(format!("Apply the recipe for {}.", recipe.title()));
-        }
-    }
     remedies
-}
-
-fn recovers_within(run: &TrialRun, limit: Duration) -> bool {
-    let is_brief =
-        |outage: &ExplainedOutage| outage.ended && outage.length_ns() <= limit.as_nanos();
-    !run.outages.is_empty() && run.outages.iter().all(is_brief)
 }
 
 /// Returns the remedy for a program that was not served, if no recipe could have helped it.
@@ -152,16 +112,12 @@ fn remove_obstacle(run: &TrialRun, reason: &TrialReason) -> Option<String> {
         return Some(format!("Correct the program's TLS settings: {warning}."));
     }
 
-    let has_stopped =
-        reason.kind() == ReasonKind::StoppedEarly || reason.cause() == Cause::NeverResumed.name();
     let remedy = if was_last_refused_with(&run.plan, "NOAUTH") {
         AUTHENTICATE
     } else if lacks_spare_replica(&run.plan) {
         ADD_REPLICA
     } else if run.has_leftover_pause {
         UPGRADE_FOR_PAUSE
-    } else if has_stopped && has_lost_child(run) {
-        KEEP_CHILD_ALIVE
     } else {
         return None;
     };
@@ -206,7 +162,6 @@ pub(crate) fn proven_remedy(
                 | ClientRemedy::RepeatFirstReply
                 | ClientRemedy::ReliableQueue
                 | ClientRemedy::ReloadScripts
-                | ClientRemedy::FollowRedirects
                 | ClientRemedy::ReconnectOnReadonly
                 | ClientRemedy::ReconnectOnSelfRedirect
         )
@@ -227,33 +182,6 @@ fn prevent_loss(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
     (is_loss && has_replica).then_some(CONFIRM_WITH_WAIT)
 }
 
-/// Returns the change that removes a defect of the servers.
-fn change_servers(run: &TrialRun, finding: &Finding) -> Option<String> {
-    if finding.owner() != Owner::Servers {
-        return None;
-    }
-
-    let mut symptoms = HarmSymptoms::default();
-    symptoms.add_finding(finding);
-    let situation = Situation {
-        plan: &run.plan,
-        version: version_named(&run.report.version).ok()?,
-        symptoms: &symptoms,
-    };
-    let direct = situation.diagnosed().into_iter().next()?;
-    let change = ChangeSet::of_one(direct, &run.plan).describe(&run.plan);
-
-    let how = match &change.version {
-        Some(release) => format!("with `--version {release}`, or with that release as `--server`"),
-        None => "after the change".to_owned(),
-    };
-    let sentences = format!("{} {}", change.description, change.cost);
-    Some(format!(
-        "{} Not run: repeat the test {how}.",
-        sentences.trim_end()
-    ))
-}
-
 /// Returns whether a server's wrong slot map explains the longest phase of an outage of the
 /// finding's client. That defect explains nothing about a client that never fetched the map.
 fn has_fetched_wrong_map(run: &TrialRun, reason: &TrialReason) -> bool {
@@ -266,13 +194,6 @@ fn has_fetched_wrong_map(run: &TrialRun, reason: &TrialReason) -> bool {
         .filter(|outage| finding.client.as_ref() == Some(&outage.client))
         .filter_map(|outage| outage.phases.iter().max_by_key(|phase| phase.length_ns))
         .any(|phase| phase.has_wrong_slot_map)
-}
-
-/// Returns whether a child process has exited with an error since the fault began.
-fn has_lost_child(run: &TrialRun) -> bool {
-    run.executions()
-        .flat_map(|execution| &execution.failed_children)
-        .any(|child| child.exit_code.is_some() && child.first_at_ns >= run.began_at().0)
 }
 
 fn is_exit(reason: &TrialReason) -> bool {

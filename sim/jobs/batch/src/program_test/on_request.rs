@@ -148,7 +148,7 @@ fn judge_failovers(
         if let Some(symptom) = recipe_symptom(reason.kind()) {
             symptoms.borrow_mut().push((failover, symptom));
         }
-        program_remedies(controlled.run, failover, reason, &profile)
+        program_remedies(controlled.run, reason, &profile)
     });
     let symptoms = symptoms.into_inner();
 

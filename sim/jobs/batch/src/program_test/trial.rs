@@ -608,6 +608,13 @@ impl Combination<'_> {
 
         let trace = Some(SavedTrace::of(run, options));
         let mut finding = self.finding(remark, options, &run.plan.written, trace)?;
+        // A client that is stuck without a command lacks the request that it no longer sends.
+        if reason.kind() == ReasonKind::Check(CheckId::StuckClient)
+            && reason.request().is_none()
+            && let Some(request) = measured.stopped_work().next()
+        {
+            request.clone_into(&mut finding.request);
+        }
         if reason.kind() == ReasonKind::StoppedEarly
             && let Some(hang) = profile.describe_hang(run)
         {

@@ -4,6 +4,7 @@ use std::fmt;
 
 use itertools::Itertools;
 use rebound_diagnosis::words::{self, short_span};
+use rebound_engine::Time;
 use rebound_scenario::results::{Cause, CheckId, Owner};
 use rebound_scenario::scenario::programs::requests::DroppedJob;
 use rebound_scenario::scenario::truncate;
@@ -118,6 +119,9 @@ impl TrialReason {
             }
             Self::UnshownRecovery(_) => Some("the client may be stuck".into()),
             Self::UnexplainedOutage => Some("the outage is unexplained".into()),
+            Self::WorkStopped { request, at, .. } if *at == Time::ZERO => {
+                Some(format!("never sends {request}"))
+            }
             Self::WorkStopped { request, at, .. } => {
                 Some(format!("sends no {request} after {}", short_span(at.0)))
             }

@@ -1,6 +1,7 @@
 //! A program's own account of a run: the calls that it reports, and the lines that it prints.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use rebound_engine::Time;
 use rebound_sim::results::{CallCounts, ReadOrWrite, RepeatedMessage};
@@ -80,6 +81,15 @@ pub(crate) struct CallerLog {
     last_byte: u8,
     /// The limit on a program's output bounds the size of this list.
     pub printed: Vec<(Time, String)>,
+}
+
+/// The printed lines that have one wording.
+#[derive(Default)]
+struct Occurrences {
+    /// True if one of them precedes the period in question.
+    is_ordinary: bool,
+    /// The others, as indices into [`CallerLog::printed`].
+    indices: Vec<usize>,
 }
 
 fn quote(text: &str) -> String {
@@ -188,15 +198,8 @@ impl CallerLog {
         })
     }
 
-    /// Returns the most frequent line from `since` on. A line that is new since then comes before
-    /// one of ordinary progress.
-    pub(crate) fn most_repeated_message(&self, since: Time) -> Option<RepeatedMessage> {
-        #[derive(Default)]
-        struct Occurrences {
-            is_ordinary: bool,
-            indices: Vec<usize>,
-        }
-
+    /// Returns the messages that the program has printed more than once from `since` on.
+    fn repeated_messages(&self, since: Time) -> impl Iterator<Item = Occurrences> {
         // Group the lines by their words, leaving out any word with a digit.
         let mut by_wording: BTreeMap<Vec<&str>, Occurrences> = BTreeMap::new();
         for (index, (time, line)) in self.printed.iter().enumerate() {
@@ -217,9 +220,25 @@ impl CallerLog {
             }
         }
 
-        let repeated = by_wording
+        by_wording
             .into_values()
-            .filter(|line| line.indices.len() > 1);
+            .filter(|line| line.indices.len() > 1)
+    }
+
+    /// Returns whether the program printed a message for the first time in `onset`, and still did
+    /// so at `late` or afterwards.
+    pub(crate) fn keeps_printing(&self, onset: Range<Time>, late: Time) -> bool {
+        self.repeated_messages(onset.start).any(|line| {
+            let mut times = line.indices.iter().map(|index| self.printed[*index].0);
+            let is_new = !line.is_ordinary && times.next().is_some_and(|at| at < onset.end);
+            is_new && times.any(|at| at >= late)
+        })
+    }
+
+    /// Returns the most frequent line from `since` on. A line that is new since then comes before
+    /// one of ordinary progress.
+    pub(crate) fn most_repeated_message(&self, since: Time) -> Option<RepeatedMessage> {
+        let repeated = self.repeated_messages(since);
         let most =
             repeated.max_by_key(|line| (!line.is_ordinary, line.indices.len(), line.indices[0]))?;
         Some(RepeatedMessage {

@@ -129,6 +129,16 @@ impl AttemptExecution {
 }
 
 impl TrafficObserver {
+    /// Returns whether any command of an attempt can change data.
+    pub(crate) fn may_write(&self, id: AttemptId) -> bool {
+        let mut parts = self
+            .executions
+            .get(&id)
+            .into_iter()
+            .flat_map(|execution| &execution.parts);
+        parts.any(|part| part.meaning != ReplyMeaning::Read)
+    }
+
     /// Adds a request to its attempt's execution. A read has none outside a transaction.
     pub(super) fn add_part(&mut self, id: AttemptId, request: &SentRequest<'_>, is_script: bool) {
         let can_write = request.kind.may_change_data();

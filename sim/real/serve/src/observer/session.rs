@@ -1,6 +1,5 @@
 //! The settings that a client has made on a connection. `pubsub` keeps its subscriptions.
 
-use rebound_engine::Time;
 use rebound_sim::valkey::{CommandKind, ExternalRequestId};
 
 use super::admission::user_of_login;
@@ -49,7 +48,11 @@ impl ConnectionSettings {
         } else if kind == CommandKind::ReadOnly {
             settings.is_readonly = true;
         } else if kind == CommandKind::Reset {
-            settings = ConnectionSettings::default();
+            // `clearClientConnectionState` (9.1.2, networking.c:2083) keeps the capabilities.
+            settings = ConnectionSettings {
+                accepts_redirects: self.accepts_redirects,
+                ..ConnectionSettings::default()
+            };
         } else if name.is_keyword("client") && has_word("capa") && has_word("redirect") {
             settings.accepts_redirects = true;
         } else {
@@ -63,7 +66,6 @@ impl ConnectionSettings {
 #[derive(Clone, Debug)]
 pub(crate) struct SettingsChange {
     pub request: ExternalRequestId,
-    pub at: Time,
     pub settings: ConnectionSettings,
 }
 
@@ -82,11 +84,7 @@ impl TrafficObserver {
             .map_or(&NEW_CONNECTION, |change| &change.settings);
 
         if let Some(settings) = current.after(kind, args) {
-            changes.push(SettingsChange {
-                request,
-                at: self.now,
-                settings,
-            });
+            changes.push(SettingsChange { request, settings });
         }
     }
 
@@ -151,5 +149,6 @@ mod tests {
             Some(Arg::new("default"))
         );
         assert_eq!(settings_after(&["SELECT 2", "RESET"]), NEW_CONNECTION);
+        assert!(settings_after(&["CLIENT CAPA redirect", "RESET"]).accepts_redirects);
     }
 }

@@ -1,16 +1,19 @@
 //! Finds the settings that a client made on a connection, and not on the one that replaced it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_sim::results::ReadOrWrite;
+use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::wire_state::{ConnectionSetting, LostSetting};
+use rebound_sim::valkey::Role;
 
 use super::commands::ClientCommands;
 use super::unanswered::was_blocked;
-use crate::observer::{ConnectionSettings, RequestAttempt, TrafficObserver};
+use crate::observer::{AttemptOutcome, ConnectionSettings, RequestAttempt, TrafficObserver};
 use crate::resp::RespVersion;
 
 /// Returns the first loss of each setting for each kind of request of each client, in order of time.
-pub(super) fn find(all: &ClientCommands) -> Vec<LostSetting> {
+pub(super) fn find(plan: &Plan, all: &ClientCommands) -> Vec<LostSetting> {
     let facts = &all.facts;
     let mut by_client: BTreeMap<usize, Vec<&RequestAttempt>> = BTreeMap::new();
     for attempt in facts
@@ -62,8 +65,45 @@ pub(super) fn find(all: &ClientCommands) -> Vec<LostSetting> {
         }
     }
 
+    if let Some(lost) = find_missing_readonly(plan, all) {
+        found.push(lost);
+    }
     found.sort_by_key(|lost| lost.since);
     found
+}
+
+/// Returns a read that a replica would have served after `READONLY`, which its client has sent before.
+/// A connection's first redirect does not count, because that is how it learns of a demotion.
+fn find_missing_readonly(plan: &Plan, all: &ClientCommands) -> Option<LostSetting> {
+    let facts = &all.facts;
+    let clients: Vec<_> = all.clients.by_program.iter().flatten().collect();
+
+    let lacks_readonly = |attempt: &&RequestAttempt| {
+        let AttemptOutcome::Redirected(index) = attempt.outcome else {
+            return false;
+        };
+        let redirect = facts.redirects[index as usize];
+        let target = plan.addresses.node(redirect.to);
+        let ends = all.connection_of(attempt).node.zip(target);
+
+        redirect.belief.role == Role::Replica
+            && ends.is_some_and(|(from, to)| plan.shard_of(from) == plan.shard_of(to))
+            && ReadOrWrite::of(attempt.kind) == ReadOrWrite::Read
+            && clients[all.owner_of(attempt)].readonly
+            && !facts.settings_of(attempt).is_readonly
+    };
+
+    let mut connections = BTreeSet::new();
+    let mut reads = facts.attempts.iter().filter(lacks_readonly);
+    let attempt = reads.find(|attempt| !connections.insert(attempt.connection))?;
+    Some(LostSetting {
+        client: all.client_id(all.owner_of(attempt)),
+        request: facts.describe(attempt).pattern(),
+        setting: ConnectionSetting::Readonly,
+        since: attempt.begun,
+        executed: 0,
+        error_code: None,
+    })
 }
 
 fn has_run(attempt: &RequestAttempt) -> bool {
@@ -82,6 +122,7 @@ fn lacks(settings: &ConnectionSettings, setting: &ConnectionSetting) -> bool {
         ConnectionSetting::User(_) => settings.user.is_none(),
         ConnectionSetting::Resp3 => settings.protocol == RespVersion::Resp2,
         ConnectionSetting::RedirectCapability => !settings.accepts_redirects,
+        ConnectionSetting::Readonly => !settings.is_readonly,
     }
 }
 

@@ -14,7 +14,7 @@ use rebound_sim::valkey::NodeId;
 use super::calls::CallJudge;
 use super::commands::ClientCommands;
 use super::messages::MissedMessages;
-use super::{consumers, outages};
+use super::{abandoned_shards, consumers, outages};
 use crate::observer::{AttemptId, AttemptOutcome};
 
 /// The conclusions about all real clients. Where a program reports its calls, those decide.
@@ -83,6 +83,7 @@ impl ServiceFindings {
 
         found.outages.extend(wire_outages);
         found.stalls.extend(wire_stalls);
+        found.stalls.extend(abandoned_shards::find(plan, all));
         found
     }
 

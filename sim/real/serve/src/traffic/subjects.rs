@@ -1,4 +1,4 @@
-//! Decides which requests an outage is about, if its client had others that were served.
+//! Decides which requests an outage is about: fewer or more than its kind and its shard suggest.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,6 +9,7 @@ use rebound_sim::trace::ClientOutage;
 
 use super::commands::ClientCommands;
 use super::outages::{served_at, shard_of};
+use super::resends::MAX_RESEND_DELAY;
 use super::unanswered::REPLY_TIME;
 use crate::observer::AttemptId;
 
@@ -42,6 +43,26 @@ pub(super) fn narrow(
     if has_other_service {
         outage.only_like = all.command_of(example).map(|command| command.number);
     }
+}
+
+/// Returns the last time at which any shard served the client of an outage without an end, if it has
+/// used other shards, and those have stopped too. They have no failure, and so no outage, to show it.
+pub(super) fn last_service(
+    plan: &Plan,
+    all: &ClientCommands,
+    outage: &ClientOutage,
+) -> Option<Time> {
+    if outage.has_ended || outage.shard.is_none() {
+        return None;
+    }
+
+    let attempts = all.facts.attempts.iter();
+    let mut own = attempts.filter(|attempt| all.client_id(all.owner_of(attempt)) == outage.client);
+    let last = own.clone().filter_map(served_at).max()?;
+    let has_other_shard =
+        own.any(|attempt| shard_of(plan, attempt).is_some_and(|shard| Some(shard) != outage.shard));
+
+    (has_other_shard && last + MAX_RESEND_DELAY < outage.until).then_some(last)
 }
 
 /// Returns the fingerprints of each kind of request that was served at first, and among the `failed`

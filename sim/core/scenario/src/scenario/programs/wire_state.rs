@@ -19,44 +19,6 @@ pub struct SlotMapAnswer {
     pub ip_addresses: Vec<Addr>,
 }
 
-/// The reason why a node did not serve a request, and redirected it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RedirectReason {
-    /// The request was a read at a replica, and its connection lacked `READONLY`.
-    LacksReadonly {
-        /// The time at which the connection sent `READWRITE`, if it did.
-        revoked_at: Option<Time>,
-        /// The time of its next `READONLY`.
-        granted_at: Option<Time>,
-    },
-    /// The client went by a map that was right when it arrived, at this time.
-    OldMap(Time),
-    /// The client's map had the right owner, and the client chose another node.
-    IgnoredMap {
-        received_at: Time,
-        /// True if an `ASK` for another slot had just named that node.
-        follows_ask: bool,
-    },
-    /// The client went by a map that was already wrong when it arrived. It answered this command, and
-    /// listed this former owner, or none.
-    WrongMap(CommandKind, Option<NodeId>),
-    /// The redirect itself named a primary that had been replaced.
-    WrongTarget,
-}
-
-/// A redirect whose reason the state on the wire shows.
-#[derive(Clone, Debug)]
-pub struct ExplainedRedirect {
-    pub client: ClientId,
-    /// The pattern of the request.
-    pub request: String,
-    pub from: NodeId,
-    pub to: NodeId,
-    pub reason: RedirectReason,
-    /// True if the command ended with it, or had been redirected before.
-    pub is_harmful: bool,
-}
-
 /// A setting that a new connection does not inherit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConnectionSetting {
@@ -69,6 +31,8 @@ pub enum ConnectionSetting {
     Resp3,
     /// `CLIENT CAPA redirect`.
     RedirectCapability,
+    /// `READONLY`, which `READWRITE` also ends.
+    Readonly,
 }
 
 /// A setting under which a kind of request ran before a reconnect, and not after it.

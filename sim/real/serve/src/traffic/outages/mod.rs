@@ -89,6 +89,18 @@ struct ShardCommands {
 }
 
 impl ShardCommands {
+    /// Returns whether each attempt that needs a primary is a transaction of reads.
+    fn only_read(&self, all: &ClientCommands) -> bool {
+        let setbacks = self.setbacks[ReadOrWrite::Write as usize].iter();
+        let failed = setbacks.filter_map(Setback::attempt);
+        let mut attempts = self.served.iter().copied().chain(failed);
+        attempts.all(|id| {
+            let kind = all.facts.attempt(id).kind;
+            let is_reading_transaction = kind == CommandKind::Exec && !all.facts.may_write(id);
+            is_reading_transaction || ReadOrWrite::of(kind) == ReadOrWrite::Read
+        })
+    }
+
     /// Returns the kind of command that a served attempt shows to work.
     fn proven_kind(&self, id: AttemptId, attempt: &RequestAttempt) -> Option<ReadOrWrite> {
         (!self.served_while_failing.contains(&id)).then(|| ReadOrWrite::of(attempt.kind))
@@ -146,6 +158,8 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
                 let mut outage = ClientOutage::new(client, kind, *shard, times, period.has_ended);
                 outage.of_consumer = of_consumer;
                 outage.pause = period.pause;
+                outage.only_reads = kind == ReadOrWrite::Write && commands.only_read(all);
+                outage.last_served_at = subjects::last_service(plan, all, &outage);
                 subjects::narrow(plan, all, &mut outage, period.example);
                 outages.push(outage);
 
@@ -448,11 +462,14 @@ fn to_stall(
     }
 
     let first = all.facts.attempt(period.example);
-    let noun = match finder.kind {
-        _ if outage.only_like.is_some() => &all.facts.describe(first).pattern(),
-        _ if outage.of_consumer => "blocking command or subscription",
-        ReadOrWrite::Read => "read",
-        ReadOrWrite::Write => "write",
+    let noun = if outage.only_like.is_some() {
+        &all.facts.describe(first).pattern()
+    } else if outage.of_consumer {
+        "blocking command or subscription"
+    } else if outage.is_of_writes() {
+        "write"
+    } else {
+        "read"
     };
     let scope = match finder.shard {
         Some(node) if plan.cluster.is_some() => {
@@ -465,31 +482,21 @@ fn to_stall(
     } else {
         " The outage never ended."
     };
-    let (reason, start) = match period.failed_attempts {
-        0 => (
-            StallReason::NoConnection,
-            format!("The client had no working connection from {since}"),
-        ),
-        1 => (
-            StallReason::NeverRecovered,
-            format!("One attempt did not succeed from {since}"),
-        ),
-        count => (
-            StallReason::NeverRecovered,
-            format!("{count} attempts did not succeed from {since}"),
-        ),
+    let reason = match period.failed_attempts {
+        0 => StallReason::NoConnection,
+        1.. => StallReason::NeverRecovered,
     };
 
     // Phases and counts have no name for an error that the model lacks.
     let error = if first.outcome == AttemptOutcome::OTHER_ERROR
         && let Some(error) = all.facts.error_of(first)
     {
-        format!(" The first got \"{error}\".")
+        format!(" The first attempt got \"{error}\".")
     } else {
         String::new()
     };
     let description =
-        format!("{start} on, and no {noun}{scope} was served for {length}.{end}{error}");
+        format!("From {since} on, no {noun}{scope} was served for {length}.{end}{error}");
 
     let command = all.identify(all.command_of(period.example)?);
     let mut stall = ClientStall::new(reason, command, [since, until], description);
