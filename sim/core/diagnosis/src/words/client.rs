@@ -4,7 +4,7 @@ use rebound_client::CommandOutcome;
 use rebound_engine::Time;
 use rebound_scenario::results::ReadOrWrite;
 use rebound_scenario::scenario::QuotedName;
-use rebound_server::valkey::{Addr, AddressBook, NodeId};
+use rebound_server::valkey::{Addr, NodeId};
 
 use super::delays::{error_name, setting_behind};
 use super::phrases::{count, short_span, times};
@@ -88,10 +88,6 @@ impl Wording<'_> {
             // Such a redirect may have had no host, which only the exchange shows.
             Redirected(leg) if self.0.addresses.node(leg.to) == Some(leg.from) => {
                 format!("answered with a {} that led back to it", leg.code)
-            }
-            // A reply without a host stands for the sender's, which it does not name.
-            Redirected(leg) if self.0.visit.is_some() && leg.to == AddressBook::of(leg.from) => {
-                format!("answered {}", leg.code)
             }
             Redirected(leg) => format!("answered {} {}", leg.code, self.0.names().host_at(leg.to)),
             Looped(_) => "a redirect loop".to_owned(),
