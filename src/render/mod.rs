@@ -5,6 +5,7 @@ pub mod ci;
 pub mod diagram;
 mod focus;
 pub mod html;
+pub mod plain_table;
 pub mod report;
 pub mod text;
 pub mod tui;

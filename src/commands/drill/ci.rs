@@ -5,7 +5,7 @@ use rebound_drill::fixes::recipe_excerpts;
 use rebound_drill::outcome::DrillOutcome;
 
 use super::report::INTERRUPTED_SEARCH;
-use super::{InitReport, changes, gate};
+use super::{InitReport, changes, facts, gate};
 use crate::render::ci::markdown::paragraph;
 use crate::render::ci::{self, CiAssertionKind, CiCase, CiCaseStatus, CiReport};
 use crate::render::text::baseline::describe_harm_change;
@@ -63,6 +63,13 @@ impl InitReport {
             .iter()
             .map(|line| format!("\n{}\n", paragraph(line)))
             .join("");
+        if let Some(table) = facts::table(&self.servers) {
+            text += &format!("\n{}", table.markdown());
+        }
+        if let Some(legend) = &self.legend {
+            text += &format!("\n{}\n", paragraph(legend));
+        }
+
         for (number, risk) in (1..).zip(&self.risks) {
             let body = chain!([&risk.why], &risk.fix).join(" ");
             text += &format!(
@@ -88,7 +95,7 @@ impl InitReport {
         }
 
         let mut case = case.with_row(row);
-        case.found = match drill.harm() {
+        case.found = match drill.worst_harm() {
             Some(harm) => format!("It {} ({}).", harm.describe(), row.result),
             None => drill.summary(),
         };
@@ -102,8 +109,12 @@ impl InitReport {
         if self.is_search_interrupted {
             case.details.push(("note", INTERRUPTED_SEARCH.to_owned()));
         }
-        if let Some(assumptions) = &self.main_assumptions {
-            case.details.push(("note", assumptions.clone()));
+        let servers = facts::table(&self.servers).into_iter();
+        for line in servers
+            .flat_map(|table| table.aligned().lines().collect_vec())
+            .chain(self.legend.clone())
+        {
+            case.details.push(("facts", line));
         }
         if let Some(platform) = &self.platform {
             case.details.push(("note", platform.sentences().join(" ")));

@@ -6,9 +6,8 @@ use rebound_trial::figures::FailoverFigures;
 
 use super::InitReport;
 use super::rows::{loss_cell, outage_cell};
-use crate::render::ci::markdown;
 use crate::render::html::{Markup, markup};
-use crate::render::text::table::{AlignedTable, TextAlign};
+use crate::render::plain_table::PlainTable;
 
 const HEAD: [&str; 6] = [
     "drill",
@@ -21,7 +20,7 @@ const HEAD: [&str; 6] = [
 
 pub struct FixTable {
     caption: String,
-    rows: Vec<Vec<String>>,
+    table: PlainTable,
 }
 
 impl FixTable {
@@ -40,44 +39,26 @@ impl FixTable {
         let rows = procedure.drills.iter().map(|fixed| cells(fixed, report));
         Some(FixTable {
             caption: format!("Each drill today, and after {changes}:"),
-            rows: rows.collect(),
+            table: PlainTable {
+                head: &HEAD,
+                rows: rows.collect(),
+            },
         })
     }
 
     pub fn markdown(&self) -> String {
-        format!(
-            "\n{}\n\n{}",
-            self.caption,
-            markdown::table(&HEAD, &self.rows)
-        )
+        format!("\n{}\n\n{}", self.caption, self.table.markdown())
     }
 
     pub fn text(&self) -> String {
-        let mut table = AlignedTable::new(0, [TextAlign::Left; HEAD.len()]);
-        table.push(HEAD);
-        for row in &self.rows {
-            table.push(row);
-        }
-        format!("\n{}\n{}", self.caption, table.render())
+        format!("\n{}\n{}", self.caption, self.table.aligned().render())
     }
 
     pub fn html(&self) -> Markup {
-        let head: Markup = HEAD
-            .iter()
-            .map(|cell| markup!("<th>{}</th>", cell))
-            .collect();
-        let rows = self.rows.iter().map(|row| {
-            let cells: Markup = row
-                .iter()
-                .map(|cell| markup!("<td>{}</td>", cell))
-                .collect();
-            markup!("<tr>{}</tr>\n", cells)
-        });
         markup!(
-            "<p class=\"prose\">{}</p>\n<table>\n<tr>{}</tr>\n{}</table>\n",
+            "<p class=\"prose\">{}</p>\n{}",
             self.caption,
-            head,
-            rows.collect::<Markup>()
+            self.table.html()
         )
     }
 }

@@ -5,6 +5,7 @@
 
 mod changes;
 mod ci;
+mod facts;
 mod fixed_drills;
 mod gate;
 mod inputs;

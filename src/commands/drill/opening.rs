@@ -1,15 +1,7 @@
 //! The first lines of the report: the headline, and the caveats that could change every answer.
 
-use itertools::Itertools;
-use rebound_drill::preparation::DrillPreparation;
-use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::risk::RiskKind;
-use rebound_import::options::HostPlacement;
-use rebound_import::variation::Variation;
-use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::NodeId;
 use rebound_trial::platform::PlatformProfile;
-use rebound_trial::site::replicas_of;
 
 use super::InitReport;
 use crate::render::text::format::count;
@@ -74,9 +66,6 @@ impl InitReport {
                 "No managed service was measured: the drills imitate its documentation.".to_owned(),
             );
         }
-        if let Some(assumptions) = &self.main_assumptions {
-            lines.push(assumptions.clone());
-        }
 
         let unrun = self
             .drills
@@ -99,90 +88,6 @@ impl InitReport {
                 count(unknowns, "unknown")
             ));
         }
-        if self
-            .notes
-            .unknowns
-            .iter()
-            .any(|unknown| unknown.is_missing_file)
-        {
-            lines.push(
-                "A configuration file was not read, so the figures use defaults in its place."
-                    .to_owned(),
-            );
-        }
         lines
-    }
-}
-
-/// Names the guesses that matter most, and the inputs that would replace them.
-pub fn main_assumptions(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) -> Option<String> {
-    let deployment = rehearsal.deployment;
-    let mut guesses = Vec::new();
-
-    // One typical setting shows whether the servers' settings were read, and one the Sentinels'.
-    if let Some(input) = deployment.missing_source("save") {
-        let (guess, input) = if deployment.platform.is_some() {
-            ("default settings", input)
-        } else if deployment.has_uncertain_start() {
-            ("the settings that the servers start with", "--cli")
-        } else {
-            ("default settings", "valkey.conf")
-        };
-        guesses.push((guess.to_owned(), input));
-    }
-    if prepared.plan.sentinel.is_some()
-        && let Some(input) = deployment.missing_source("down-after-milliseconds")
-    {
-        guesses.push(("default Sentinels".to_owned(), input));
-    }
-
-    let ranges = prepared
-        .notes
-        .ranges
-        .iter()
-        .unique_by(|range| range.subject);
-    for extreme in ranges.filter_map(|range| range.extremes.first()) {
-        if let Some(guess) = guess_behind(extreme, &prepared.plan) {
-            guesses.push(guess);
-        }
-    }
-
-    if prepared.guesses_library {
-        guesses.push(("a client that retries promptly".to_owned(), "--client"));
-    }
-
-    let (facts, inputs): (Vec<_>, Vec<_>) = guesses
-        .iter()
-        .map(|(fact, input)| (fact.as_str(), *input))
-        .unzip();
-    Some(format!(
-        "Assumed: {}. Pass {}.",
-        list(&facts, ", and ")?,
-        list(&inputs, " and ")?
-    ))
-}
-
-/// Returns the guess to which `extreme` is an alternative, and its option, if a fix can depend on it.
-fn guess_behind(extreme: &Variation, plan: &Plan) -> Option<(String, &'static str)> {
-    if let Variation::Placement(other) = extreme {
-        let assumed = match other {
-            HostPlacement::OneHost => "separate hosts",
-            HostPlacement::SeparateHosts => "one host",
-        };
-        Some((assumed.to_owned(), "--placement"))
-    } else if matches!(extreme, Variation::Replicas(_)) {
-        let replicas = replicas_of(plan, NodeId(0)).count() as u64;
-        Some((count(replicas, "replica"), "--replicas"))
-    } else if matches!(extreme, Variation::Version(_)) {
-        Some((format!("version {}", plan.version.name), "--from"))
-    } else {
-        None
-    }
-}
-
-fn list(items: &[&str], before_last: &str) -> Option<String> {
-    match items.split_last()? {
-        (only, []) => Some((*only).to_owned()),
-        (last, others) => Some(format!("{}{before_last}{last}", others.iter().join(", "))),
     }
 }

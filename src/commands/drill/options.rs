@@ -11,6 +11,7 @@ use rebound_import::collect::is_url;
 use rebound_import::options::{
     DeploymentMode, FailoverKind, HostPlacement, ImportOptions, MAX_CLIENTS,
 };
+use rebound_import::report::SettingSource;
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::{FailoverSelection, TrialCommand};
 use rebound_trial::limits::HarmLimits;
@@ -61,6 +62,9 @@ pub struct DeploymentArguments {
     /// Whether all processes share a host [default: one-host for a Compose file]
     #[arg(long, value_name = "PLACEMENT")]
     placement: Option<HostPlacement>,
+    /// The place from which the servers take their roles at a restart [default: as the inputs show, or writable-file]
+    #[arg(long, value_name = "SOURCE")]
+    roles: Option<SettingSource>,
     /// The primary to rehearse, if the Sentinels monitor several [default: the first]
     #[arg(long, value_name = "NAME")]
     pub service: Option<String>,
@@ -191,6 +195,7 @@ impl DeploymentArguments {
             limits: HarmLimits::default(),
             excuses_imposed_outage: selection.contains(&FailoverSelection::All),
             seeds: None,
+            varies_assumptions: !self.no_variations,
             threads: self.jobs.threads(),
             servers: None,
             pinned,
@@ -213,6 +218,7 @@ impl DeploymentArguments {
             has_scripts: self.export_scripts.is_some(),
             overrides: self.overrides.parse()?,
             placement: self.placement,
+            roles: self.roles,
             position: self.position.unwrap_or(0),
             ..ImportOptions::default()
         })

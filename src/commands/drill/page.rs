@@ -3,7 +3,7 @@
 use rebound_drill::fixes::recipe_excerpts;
 use rebound_drill::risk::DrillRisk;
 
-use super::{InitReport, changes};
+use super::{InitReport, changes, facts};
 use crate::render::html::{self, Markup, markup};
 use crate::render::report::assets;
 use crate::render::report::trial::{
@@ -32,6 +32,8 @@ impl InitReport {
             html::heading(TITLE, &markup!("{}", self.summary())),
             verdict(Some(self.tone()), &self.headline()),
             paragraphs(self.lead()),
+            facts::table(&self.servers).map_or_else(Markup::default, |table| table.html()),
+            paragraphs(&self.legend),
             risks(&self.risks),
             paragraphs(self.conclusion()),
             table_below_causes(&self.table(false), details, has_risk),

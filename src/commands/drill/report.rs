@@ -14,6 +14,7 @@ use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::risk::DrillRisk;
 use rebound_drill::sensitivity::{self, VariedAssumption};
 use rebound_drill::settings::RehearsalSettings;
+use rebound_import::drill::ServerFacts;
 use rebound_import::notes::ImportNotes;
 use rebound_import::report::InitInputFileEntry;
 use rebound_import::variation::Assumption;
@@ -27,7 +28,7 @@ use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
-use super::opening;
+use super::facts;
 use crate::arguments::baseline::BaselineArguments;
 use crate::commands::replay_files;
 use crate::output::Output;
@@ -58,6 +59,9 @@ pub struct InitReport {
     pub(super) warnings: Vec<String>,
     /// The facts that no input gave, as sentences.
     pub(super) assumptions: Vec<String>,
+    /// The facts that decide the restart of each server. Missing for a managed service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) servers: Vec<ServerFacts>,
     /// The scenario. For a whole set of drills, that of `crash`.
     pub scenario: Value,
     /// The managed service that the drills imitate.
@@ -95,9 +99,9 @@ pub struct InitReport {
     pub(super) plan: Arc<Plan>,
     #[serde(skip)]
     pub(super) notes: ImportNotes,
-    /// The guesses that matter most, with the inputs that would replace them.
+    /// The line below the table of `servers`, with the inputs that would replace the main assumptions.
     #[serde(skip)]
-    pub(super) main_assumptions: Option<String>,
+    pub(super) legend: Option<String>,
     #[serde(skip)]
     pub(super) guesses_library: bool,
     #[serde(skip)]
@@ -142,6 +146,7 @@ impl InitReport {
                 .iter()
                 .map(|assumption| assumption.text.clone())
                 .collect(),
+            servers: prepared.servers.clone(),
             scenario: Value::clone(&prepared.plan.written),
             platform: PlatformReport::of(&prepared.plan),
             risks: Vec::new(),
@@ -155,7 +160,7 @@ impl InitReport {
             changes_file: None,
             plan: Arc::clone(&prepared.plan),
             notes: notes.clone(),
-            main_assumptions: opening::main_assumptions(rehearsal, prepared),
+            legend: facts::legend(rehearsal, prepared),
             guesses_library: prepared.guesses_library,
             settings: rehearsal.settings,
             accepted: Vec::new(),
@@ -327,7 +332,9 @@ impl InitReport {
                     .drills
                     .iter()
                     .filter(|row| row.failover == failure.failover);
-                rows.all(|row| row.result() < Some(TrialResult::Accepted))
+                rows.all(|row| {
+                    row.result() < Some(TrialResult::Accepted) && row.worse_case.is_none()
+                })
             }
             Acceptance::Defect(kind) => self.all_defects().all(|defect| defect.kind != *kind),
         };

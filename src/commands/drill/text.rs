@@ -11,7 +11,7 @@ use rebound_trial::measure::why_real_servers;
 use textwrap::core::display_width;
 
 use super::settings::describe_input;
-use super::{InitReport, changes};
+use super::{InitReport, changes, facts};
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, in_verdict_colour, labelled, wrap};
 use crate::render::text::row::SharedExplanation;
@@ -59,6 +59,11 @@ impl InitReport {
             .map(|line| in_verdict_colour(out, self.tone(), line) + "\n")
             .join("");
         text += &paragraphs(&self.lead());
+
+        if let Some(table) = facts::table(&self.servers) {
+            text += &format!("\n{}", table.aligned().render_split(out, width::table()));
+        }
+        text += &paragraphs(self.legend.as_slice());
 
         if !self.risks.is_empty() {
             text.push('\n');

@@ -473,7 +473,7 @@ fn servers_at_a_loopback_address_are_lost_together() {
 
     let (code, text) = drill(&lab, line);
     assert_eq!(code, 1, "{text}");
-    assert_in_order(&text, &["one host", "stops the service"]);
+    assert_in_order(&text, &["shared?", "stops the service"]);
 
     let (code, text) = drill(&lab, &format!("{line} --placement separate-hosts"));
     assert_eq!(code, 0, "{text}");
@@ -545,7 +545,7 @@ fn a_change_gets_no_credit_for_a_drill_that_it_does_not_alter() {
 }
 
 #[test]
-fn a_file_that_was_not_read_is_named_above_the_figures() {
+fn a_file_that_was_not_read_is_marked_above_the_figures() {
     let lab = lab();
     lab.write(
         "one.yml",
@@ -555,8 +555,11 @@ fn a_file_that_was_not_read_is_named_above_the_figures() {
     let line = "--drill quick-restart --seeds 1 --no-advice";
 
     let (_, text) = drill(&lab, &format!("one.yml {line}"));
-    assert_in_order(&text, &["was not read", "lost writes", "../db.conf"]);
+    assert_in_order(
+        &text,
+        &["snapshots?", "valkey.conf", "lost writes", "../db.conf"],
+    );
 
     let (_, text) = drill(&lab, &format!("one.yml aof {line}"));
-    assert!(!text.contains("was not read"), "{text}");
+    assert!(!text.contains("valkey.conf"), "{text}");
 }

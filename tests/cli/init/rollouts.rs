@@ -59,7 +59,9 @@ fn workloads_and_their_policies_decide_what_happens_together() {
         json!([["db-0", true], ["db-1", true]])
     );
     for drill in ["rolling-restart", "all-pods-restart"] {
-        for (policy, waits) in [("", true), ("podManagementPolicy: Parallel", false)] {
+        // Parallel pods start together, but a rollout still waits for each.
+        let is_rollout = drill == "rolling-restart";
+        for (policy, waits) in [("", true), ("podManagementPolicy: Parallel", is_rollout)] {
             assert_eq!(
                 scenario("StatefulSet", policy, drill)["timeline"]
                     .to_string()
@@ -115,7 +117,8 @@ fn a_failed_replica_is_no_unknown_and_its_shard_is_the_worst() {
     let (code, report) = table(
         &lab(),
         &format!(
-            "failed-node.txt {LIGHT_LOAD} --drill crash --max-outage 1m --seeds 1 --no-advice"
+            "failed-node.txt {LIGHT_LOAD} --drill crash --max-outage 1m --seeds 1 --no-advice \
+             --set persistence=last-sync"
         ),
     );
     let row = &report["drills"][0];

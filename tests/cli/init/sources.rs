@@ -129,10 +129,7 @@ fn replies_show_a_server_without_a_file_after_a_failover() {
     with_field("config_file:/etc/valkey.conf\n");
     assert!(outage_seconds(&lab, "state") < 3);
     with_field("");
-    assert!(
-        warnings(&init(&lab, "state --drill quick-restart"))
-            .contains("fail back before any restart")
-    );
+    assert!((25..=36).contains(&outage_seconds(&lab, "state --roles argument")));
 
     lab.write("cli", r#"case "$*" in *INFO*) printf 'valkey_version:9.1.0\r\nconfig_file:\r\nrole:master\r\n';; esac"#);
     init(&lab, "--cli 'sh cli' --save saved");

@@ -9,6 +9,7 @@ use rebound_batch::{Error, trials};
 use rebound_engine::Duration;
 use rebound_import::drill::{START, approximate};
 use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
+use rebound_sim::scenario::steps::{self, StepSpec};
 use rebound_trial::catalogue::FailoverIntent;
 use rebound_trial::measure::{MeasuredTrial, Trial};
 
@@ -68,7 +69,9 @@ pub fn find_standing_harm(
 /// Returns the part of `drill` that precedes its fault, in a form that can run.
 fn without_fault(drill: &Trial) -> Option<Trial> {
     let mut scenario = ScenarioDraft::of(&drill.plan);
-    scenario.remove_timeline();
+    let mut setup = steps::read(&drill.plan);
+    setup.retain(StepSpec::sets_running_values);
+    scenario.set_timeline(&setup);
     scenario.set_phase(RunPhase::FaultsUntil, Duration::secs(1));
     scenario.set_phase(RunPhase::LoadUntil, Duration::secs(START));
     // With unknowns, a run does not count its lost writes.

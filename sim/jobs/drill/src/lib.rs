@@ -5,6 +5,7 @@
 //! 2. `batch` runs a `sample` of each. Its `outcome` has the figures, the `cause` and the `evidence`.
 //!    `avoidance` finds the harms that no setting prevents.
 //!    Servers that differ take `turns` as the primary, and a `control` run has no fault.
+//!    `worse_case` tries the ends of the facts that are only assumed.
 //! 3. `risk` joins the drills that have one cause, and ranks them by harm.
 //! 4. `fixes` runs the search of `rebound-advice` for each risk, on top of the earlier changes.
 //! 5. `sensitivity` varies the assumptions.
@@ -30,3 +31,4 @@ pub mod sample;
 pub mod sensitivity;
 pub mod settings;
 mod turns;
+pub mod worse_case;

@@ -28,6 +28,7 @@ use crate::evidence::DrillEvidence;
 use crate::exceeded_limit::ExceededLimit;
 use crate::sample::DrillSample;
 use crate::settings::{RehearsalSettings, SECOND};
+use crate::worse_case::WorseCase;
 
 /// The result of one drill, with the fields that follow from its judgement.
 #[derive(Serialize, JsonSchema)]
@@ -92,6 +93,9 @@ pub struct DrillOutcome {
     /// Present if the drill meets its limits, but exceeds one with a common library.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub library_dependence: Option<LibraryDependence>,
+    /// Present if it does clearly more harm at an end of a fact that is only assumed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub worse_case: Option<WorseCase>,
     /// True if it has run, but no result of `--since` has whole figures to compare it with.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_baseline: bool,
@@ -250,6 +254,7 @@ impl DrillOutcome {
             notes: Vec::new(),
             evidence: Vec::new(),
             library_dependence: None,
+            worse_case: None,
             lacks_baseline: false,
             changes: Vec::new(),
             harm_changes: Vec::new(),
@@ -398,15 +403,27 @@ impl DrillOutcome {
         }
     }
 
-    /// Accepts the failures that those of `values` cover that name this drill.
+    /// Accepts the failures that those of `values` cover that name this drill. Any other failure of
+    /// its worse case takes away its firm answer.
     pub fn accept(&mut self, values: &[Acceptance]) {
         let own = values.iter().filter_map(|value| match value {
             Acceptance::Failure(failure) if failure.failover == self.failover => Some(failure),
             Acceptance::Failure(_) | Acceptance::Defect(_) => None,
         });
+        let own = own.collect_vec();
+
+        if let Some(mut case) = self.worse_case.clone() {
+            case.judgement.accept(&own, true);
+            if case.judgement.result() == TrialResult::Failed && !self.is_open() {
+                self.doubt(&case.as_assumed);
+            } else {
+                self.notes.push(case.as_assumed);
+            }
+        }
+
         let has_firm_figures = !self.is_open();
         if let Some(judgement) = &mut self.judgement {
-            judgement.accept(&own.collect_vec(), has_firm_figures);
+            judgement.accept(&own, has_firm_figures);
         }
     }
 
@@ -457,6 +474,12 @@ impl DrillOutcome {
 
     pub fn harm(&self) -> Option<&FailoverFigures> {
         self.figures.as_ref().map(|figures| &figures.measured)
+    }
+
+    /// Returns the harm that its row shows.
+    pub fn worst_harm(&self) -> Option<&FailoverFigures> {
+        let conditional = self.worse_case.as_ref().map(|case| &case.figures);
+        conditional.or(self.harm())
     }
 
     /// Returns the harm of a drill that ran to its end, as a basis for advice.
@@ -514,6 +537,7 @@ mod tests {
             limits,
             excuses_imposed_outage: false,
             seeds: Some(1),
+            varies_assumptions: true,
             threads: 1,
             servers: None,
             pinned: None,

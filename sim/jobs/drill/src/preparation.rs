@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use itertools::Itertools;
-use rebound_import::drill::{DrillError, guesses_library};
+use rebound_import::drill::{DrillError, ServerFacts, guesses_library};
 use rebound_import::notes::ImportNotes;
 use rebound_import::variation::{AssumedRange, Assumption};
 use rebound_sim::scenario::Plan;
@@ -34,6 +34,8 @@ pub struct DrillPreparation {
     pub notes: ImportNotes,
     /// True if no input names the library of some clients.
     pub guesses_library: bool,
+    /// The facts that decide the restart of each server. A managed service has none.
+    pub servers: Vec<ServerFacts>,
     /// The drills that fit, but that a table of several drills does not have.
     pub left_out: Vec<FailoverKind>,
     pub script_files: Option<BTreeMap<PathBuf, String>>,
@@ -72,6 +74,11 @@ impl DrillPreparation {
             .map(|drill| (drill, collector.prepare(drill)))
             .collect_vec();
 
+        let mut servers = Vec::new();
+        if !is_managed {
+            servers = rehearsal.build(required[0], &[])?.0.servers;
+        }
+
         let mut notes = collector.notes;
         notes.remove_repetitions();
         name_drills(&mut notes.assumptions, &collector.fixed_assumptions);
@@ -88,6 +95,7 @@ impl DrillPreparation {
             drills,
             plan: first.plan,
             notes,
+            servers,
             guesses_library: collector.guesses_library,
             script_files: collector.script_files,
         })

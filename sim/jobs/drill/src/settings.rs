@@ -25,6 +25,8 @@ pub struct RehearsalSettings {
     pub excuses_imposed_outage: bool,
     /// The value of `--seeds`.
     pub seeds: Option<u64>,
+    /// False with `--no-variations`.
+    pub varies_assumptions: bool,
     pub threads: usize,
     /// The value of `--server`.
     pub servers: Option<&'static Behaviour>,

@@ -16,7 +16,7 @@ use crate::process::ProcessConfig;
 use crate::report::{InitInputFileEntry, InitInputFormat, SettingImportReport, SettingTreatment};
 use crate::source::{InputPlace, is_listed, matches_glob};
 use crate::template::is_unknown;
-use crate::variation::{AssumedRange, AssumedSubject, Assumption, Variation};
+use crate::variation::{AssumedRange, AssumedSubject, Assumption, RangeEnd, Variation};
 
 /// The advice for an unknown that the deployment's own scripts answer.
 pub(crate) const RUN_SCRIPTS: &str = "Run the scripts with --export-scripts DIR";
@@ -132,9 +132,6 @@ pub struct ImportUnknown {
     pub settings_of: BTreeSet<bool>,
     #[serde(skip)]
     pub scope: UnknownScope,
-    /// True if a process reads a file that is not among the inputs.
-    #[serde(skip)]
-    pub is_missing_file: bool,
 }
 
 /// Everything that the user is told besides the scenario. Pods share files, so entries repeat.
@@ -156,6 +153,8 @@ pub struct ImportNotes {
     pub(crate) cluster_domain: Option<String>,
     /// The assumptions that can be varied.
     pub ranges: Vec<AssumedRange>,
+    /// The extremes that can change a row's harm. The first one of each fact is the more dangerous.
+    pub range_ends: Vec<RangeEnd>,
     /// The parts of the deployment that were not understood, and that keep a drill from being clean.
     pub unknowns: Vec<ImportUnknown>,
     /// The unknowns and overrides that can reverse every result, and with which a report therefore begins.
@@ -392,15 +391,6 @@ impl ImportNotes {
         }
     }
 
-    /// Notes that a container reads a file which is not among the inputs.
-    pub(crate) fn missing_file(&mut self, place: &InputPlace, message: String) {
-        let index = self.unknowns.len();
-        self.unknown_in_script_at("start", place, message);
-        if let Some(added) = self.unknowns.get_mut(index) {
-            added.is_missing_file = true;
-        }
-    }
-
     /// Like [`Self::unknown_in_script_at`], for a start script and a text without a place. A
     /// repeated text is dropped.
     #[track_caller]
@@ -418,7 +408,6 @@ impl ImportNotes {
             script,
             scope,
             settings_of: self.settings_of.clone(),
-            is_missing_file: false,
         });
     }
 

@@ -6,6 +6,8 @@ use rebound_sim::client::ClientLibraryPreset;
 use rebound_sim::scenario::{ManagedService, ScenarioOverride};
 pub use rebound_trial::catalogue::FailoverKind;
 
+use crate::report::SettingSource;
+
 /// The options of `rebound init` with the same names.
 #[derive(Clone, Default)]
 pub struct ImportOptions {
@@ -20,12 +22,11 @@ pub struct ImportOptions {
     pub replicas: Option<u8>,
     pub service: Option<String>,
     pub placement: Option<HostPlacement>,
+    pub roles: Option<SettingSource>,
     /// Only a variation sets this.
     pub pace: Option<RolloutPace>,
     /// The time that the lookup of a stopped server's name takes. Only a variation sets it.
     pub failed_lookup: Option<Duration>,
-    /// Whether the roles that no input explains are arguments. Only a variation sets it.
-    pub has_role_arguments: bool,
     /// An index below [`ImportedDrill::positions`](crate::drill::ImportedDrill::positions).
     pub position: usize,
     /// Whether the drill is for the deployment's own scripts, which decide the settings.

@@ -8,6 +8,7 @@ use serde::Serialize;
 use strum::IntoStaticStr;
 
 use crate::options::{DeploymentMode, HostPlacement, ImportOptions, RolloutPace};
+use crate::report::SettingSource;
 
 /// A fact that no input gave.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -24,6 +25,18 @@ pub struct AssumedRange {
     /// Its entry among the assumptions.
     pub text: String,
     pub extremes: Vec<Variation>,
+}
+
+/// An end of an assumed fact's range, which a drill tries before it gives a firm answer.
+#[derive(Clone)]
+pub struct RangeEnd {
+    pub variation: Variation,
+    /// That end, as the words that follow "if servers".
+    pub condition: &'static str,
+    /// The assumption, in the same form.
+    pub assumed: &'static str,
+    /// The option or the input that states the fact.
+    pub option: &'static str,
 }
 
 /// A property of a deployment that a drill can assume and vary.
@@ -106,7 +119,7 @@ impl Variation {
             Variation::Pace(pace) => options.pace = Some(*pace),
             Variation::Mode(mode) => options.mode = Some(*mode),
             Variation::Position(index) => options.position = *index,
-            Variation::RoleArguments => options.has_role_arguments = true,
+            Variation::RoleArguments => options.roles = Some(SettingSource::Argument),
         }
     }
 }
@@ -123,7 +136,7 @@ impl fmt::Display for Variation {
             Variation::Pace(pace) => pace.fmt(f),
             Variation::Mode(mode) => write!(f, "--mode {mode}"),
             Variation::Position(index) => write!(f, "--position {index}"),
-            Variation::RoleArguments => f.write_str("--replicaof as an argument of the servers"),
+            Variation::RoleArguments => f.write_str("--roles argument"),
         }
     }
 }

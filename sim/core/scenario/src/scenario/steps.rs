@@ -40,6 +40,12 @@ impl StepSpec {
         }
     }
 
+    /// Returns whether it gives a node its running settings, with `CONFIG SET` at time zero.
+    pub fn sets_running_values(&self) -> bool {
+        let first = self.commands().first();
+        self.at == Some(Duration::ZERO) && first.is_some_and(|text| text.starts_with("CONFIG SET"))
+    }
+
     /// Returns whether it runs in the moment of a program's request.
     pub fn runs_at_request(&self) -> bool {
         let request = self.when.as_ref().and_then(|when| when.request.as_ref());

@@ -8,6 +8,8 @@ pub(crate) mod service;
 pub(crate) mod settings;
 pub(crate) mod topology;
 
+use std::cmp::Reverse;
+
 use rebound_sim::client::preset;
 use rebound_sim::scenario::{ManagedService, is_sentinel_setting, setting_name};
 use rebound_trial::platform::PlatformProfile;
@@ -88,6 +90,9 @@ impl ImportedDeployment {
             deployment.add_server(ImportedSettings::read(process, notes), notes);
         }
 
+        give_files_to_replies(&mut deployment.replicas);
+        give_files_to_replies(&mut deployment.cluster_members);
+
         deployment.service = MonitoredPrimary::collect(&inputs, options, notes);
         deployment.observed_primary = inputs.observed_primary(&deployment.service.name);
         deployment.has_server_file = inputs.has_server_file();
@@ -149,7 +154,8 @@ impl ImportedDeployment {
                 .chain([self.primary.get_or_insert_default()])
             {
                 let names = earlier.overlay(&settings).join(", ");
-                if names.is_empty() {
+                // A reply shows what runs now, whereas two files may be those of two servers.
+                if names.is_empty() || settings.is_observed {
                     continue;
                 }
 
@@ -157,12 +163,9 @@ impl ImportedDeployment {
                     "{} overrides an earlier file: {names}.",
                     settings.place.file
                 );
-                // A reply shows what runs now, whereas two files may be those of two servers.
-                if !settings.is_observed {
-                    notes.leading.push(format!(
-                        "{text} Files without replicaof are merged into one server."
-                    ));
-                }
+                notes.leading.push(format!(
+                    "{text} Files without replicaof are merged into one server."
+                ));
                 notes.assume(text);
             }
         }
@@ -187,12 +190,6 @@ impl ImportedDeployment {
         }
         let is_read = self.has_server_file || self.servers().chain(&self.observed).any(shows);
         (is_modelled(name) && !is_read).then_some(self.settings_input())
-    }
-
-    /// Returns whether a server gets its settings from a start script that was not fully understood.
-    pub fn has_uncertain_start(&self) -> bool {
-        let mut containers = self.servers().flat_map(|server| &server.container);
-        containers.any(|facts| facts.is_uncertain && facts.missing_file.is_none())
     }
 
     /// Returns the input that shows the settings of the servers.
@@ -290,5 +287,33 @@ impl ImportedDeployment {
         };
         notes.assume(assumption);
         Ok(mode)
+    }
+}
+
+/// Gives each of the `servers` that only a reply describes its next start, from a file with its port.
+fn give_files_to_replies(servers: &mut [ImportedSettings]) {
+    let (mut files, replies): (Vec<_>, Vec<_>) = servers
+        .iter_mut()
+        .map(|server| (server, 0))
+        .partition(|(server, _)| server.declared.is_some());
+
+    for (reply, _) in replies.into_iter().filter(|(server, _)| server.is_observed) {
+        // The best file announces this server, is the least used, and agrees with it the most.
+        let candidates = files
+            .iter_mut()
+            .filter(|(file, _)| file.port() == reply.port());
+        let best = candidates.min_by_key(|(file, uses)| {
+            let is_of_other = file
+                .own_name()
+                .is_some_and(|name| Some(name) != reply.own_name());
+            let values = file.config.iter();
+            let equal = values.filter(|(name, value)| reply.config.get(*name) == Some(value));
+            (is_of_other, *uses, Reverse(equal.count()))
+        });
+        if let Some((file, uses)) = best {
+            *uses += 1;
+            reply.declared.clone_from(&file.declared);
+            reply.role_source = file.role_source;
+        }
     }
 }

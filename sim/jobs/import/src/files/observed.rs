@@ -1,4 +1,4 @@
-//! Lets the settings that servers report outrank those that files declare.
+//! Gives the servers the settings that they report, and keeps those of the files for their next start.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::{InitInputs, SentinelReplyEntry};
 
 use crate::directive::{ConfigDirective, MASK};
 use crate::notes::ImportNotes;
-use crate::process::{ProcessConfig, SecondStart};
+use crate::process::{ContainerFacts, ProcessConfig, SecondStart, VolumeLifetime};
 use crate::source::{is_listed, node_name};
 
 /// The words that stand among saved replies before the address of a Sentinel that was not asked.
@@ -30,6 +30,25 @@ impl ProcessConfig {
         self.value("replicaof").is_some()
     }
 
+    /// Returns whether its directives are all those with which a restart runs.
+    fn shows_next_start(&self, has_replies: bool) -> bool {
+        // A pod that keeps its file may have rewritten it since the start that the manifest shows.
+        let keeps_file = |facts: &ContainerFacts| {
+            let is_writable = facts.config_file.is_some() && !facts.resets_config;
+            facts.is_pod && is_writable && facts.storage == VolumeLifetime::Persistent
+        };
+        let is_whole = match &self.container {
+            Some(facts) => !(facts.is_uncertain || (has_replies && keeps_file(facts))),
+            None => !self.is_acl_file(),
+        };
+        is_whole && !self.is_sentinel && !self.sets("include")
+    }
+
+    /// A text with only `user` lines shows no settings.
+    fn is_acl_file(&self) -> bool {
+        self.directives.iter().all(|directive| directive.is("user"))
+    }
+
     /// Returns whether the prompt of `reply` has a name of this container.
     fn gave(&self, reply: &ProcessConfig) -> bool {
         let both = self.container.as_ref().zip(reply.place.server.as_deref());
@@ -44,6 +63,13 @@ impl InitInputs {
         mut replies: Vec<ProcessConfig>,
         notes: &mut ImportNotes,
     ) {
+        let has_replies = !replies.is_empty() || !self.infos.is_empty();
+        for process in &mut self.processes {
+            if process.shows_next_start(has_replies) {
+                process.next_start = Some(process.directives.clone());
+            }
+        }
+
         self.restore_passwords(&mut replies);
         // A reply never shows the users, wherever the server keeps them. The drill states that.
         for reply in &mut replies {
@@ -92,7 +118,7 @@ impl InitInputs {
             .filter(|process| !process.is_sentinel && process.container.is_some())
             .collect();
         if !containers.is_empty() {
-            return override_containers(containers, &replies, notes);
+            return override_containers(containers, &replies);
         }
 
         // The first file of a node is its own, whereas the last of the shared files wins.
@@ -180,15 +206,7 @@ impl InitInputs {
         let is_whole = !shown.into_iter().any(is_missing);
         servers().any(|process| match &process.container {
             Some(facts) => !facts.is_uncertain,
-            None => {
-                is_whole
-                    && !process.is_reply
-                    // A text with only `user` lines is an ACL file, which shows no settings.
-                    && process
-                        .directives
-                        .iter()
-                        .any(|directive| !directive.is("user"))
-            }
+            None => is_whole && !process.is_reply && !process.is_acl_file(),
         })
     }
 
@@ -248,11 +266,7 @@ impl InitInputs {
 }
 
 /// Gives each container the reply with its name, or else the next one with its role.
-fn override_containers(
-    containers: Vec<&mut ProcessConfig>,
-    replies: &[ProcessConfig],
-    notes: &mut ImportNotes,
-) {
+fn override_containers(containers: Vec<&mut ProcessConfig>, replies: &[ProcessConfig]) {
     // A reply with `replicaof`, even an empty one, describes one node. Any other applies to all.
     let (of_nodes, shared): (Vec<_>, Vec<_>) =
         replies.iter().partition(|reply| reply.sets("replicaof"));
@@ -287,12 +301,7 @@ fn override_containers(
                 && reply.is_replica() != is_replica
                 && !process.gave(reply);
             override_settings(process, reply, is_of_other);
-
             process.is_reply = true;
-            notes.assume(format!(
-                "The containers keep the settings of {} when they restart.",
-                reply.place.file
-            ));
         }
     }
 }

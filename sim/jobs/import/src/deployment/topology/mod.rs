@@ -124,6 +124,10 @@ fn apply_info_settings(node: &mut ImportedNode, deployment: &ImportedDeployment)
     node.settings.overlay(&declared);
 
     let settings = &mut node.settings;
+    // Its own reply says nothing about the file of another server.
+    if declared.is_assumed && !settings.is_assumed {
+        settings.declared = None;
+    }
     // Servers that were not asked are taken to start like those that were.
     let lacks_file = if of_node.is_empty() {
         deployment
@@ -148,6 +152,7 @@ fn apply_info_settings(node: &mut ImportedNode, deployment: &ImportedDeployment)
                 .config
                 .insert("replica-priority".to_owned(), priority.into());
         }
+        settings.network.overlay(&shown.network);
         settings.config.extend(shown.config.clone());
         settings.server_config.extend(shown.server_config.clone());
     }

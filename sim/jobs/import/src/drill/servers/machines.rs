@@ -8,7 +8,7 @@ use super::{DrillServers, ServerSections, ZONES};
 use crate::network::is_loopback;
 use crate::notes::ImportNotes;
 use crate::options::HostPlacement;
-use crate::variation::{AssumedSubject, Variation};
+use crate::variation::{AssumedSubject, RangeEnd, Variation};
 
 /// A host name with the default port has no suffix.
 pub(super) fn host_in(address: &str) -> &str {
@@ -120,7 +120,7 @@ impl DrillServers {
         machines
     }
 
-    fn declared_placement(&self) -> Option<HostPlacement> {
+    pub(super) fn declared_placement(&self) -> Option<HostPlacement> {
         let primary = &self.nodes[0];
         if let Some(facts) = &primary.settings.container {
             return facts.placement;
@@ -168,6 +168,17 @@ impl DrillServers {
                 "Each pod, container or address has a host of its own (--placement).",
             ),
             (Some(_), _) | (None, Some(HostPlacement::SeparateHosts)) => {}
+        }
+
+        // Without a rule, a scheduler can put all pods on one host.
+        let is_placed = self.placement.or(self.declared_placement()).is_some();
+        if !is_placed && self.nodes[0].settings.pod().is_some() {
+            notes.range_ends.push(RangeEnd {
+                variation: Variation::Placement(HostPlacement::OneHost),
+                condition: "share a host",
+                assumed: "have separate hosts",
+                option: "--placement",
+            });
         }
 
         if self.has_one_host() {

@@ -11,7 +11,7 @@ use crate::deployment::topology::ImportedNode;
 use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
 use crate::report::SettingSource;
-use crate::variation::{AssumedSubject, Variation};
+use crate::variation::{AssumedSubject, RangeEnd, Variation};
 
 impl DrillServers {
     /// Records the roles that a restart restores. The nodes must not have been rearranged yet.
@@ -35,12 +35,9 @@ impl DrillServers {
             former_primary = self.nodes[1..].iter().map(|node| &node.name).min();
         }
 
-        let assumed = options
-            .has_role_arguments
-            .then_some(SettingSource::Argument);
         let mut example = None;
         for node in &self.nodes {
-            let source = match node.settings.role_source.or(assumed) {
+            let source = match options.roles.or(node.settings.role_source) {
                 Some(source @ (SettingSource::Argument | SettingSource::ReadOnlyFile)) => source,
                 Some(SettingSource::WritableFile) | None => continue,
             };
@@ -61,6 +58,8 @@ impl DrillServers {
             return;
         }
         let is_unexplained = |node: &ImportedNode| node.settings.role_source.is_none();
+        let is_running = has_moved || deployment.shows_replication();
+        let is_open = options.roles.is_none() && deployment.containers.is_empty();
         if let Some((name, source, primary)) = example {
             notes.warn(format!(
                 "{name} takes its role from {source}, so it restarts as a replica of {primary} even \
@@ -73,8 +72,8 @@ impl DrillServers {
                      the manifests for the configured roles."
                 ));
             }
-        } else if has_moved && self.nodes.iter().any(is_unexplained) {
-            note_unexplained_roles(deployment, notes);
+        } else if is_running && is_open && self.nodes.iter().any(is_unexplained) {
+            note_unexplained_roles(notes);
         }
     }
 
@@ -89,20 +88,17 @@ impl DrillServers {
     }
 }
 
-/// States that the drill trusts the servers to have saved the roles of an earlier failover.
-fn note_unexplained_roles(deployment: &ImportedDeployment, notes: &mut ImportNotes) {
+/// States that the drill trusts the running servers to save their roles.
+fn note_unexplained_roles(notes: &mut ImportNotes) {
     notes.assume_within(
         AssumedSubject::RoleSource,
         [Variation::RoleArguments],
-        "Each server has saved its role in a writable file. Pass the manifests or valkey.conf.",
+        "Each server saves its role in a writable file (--roles).",
     );
-
-    let mut infos = deployment.server_infos.iter();
-    if infos.all(|info| info.get("config_file").is_none()) {
-        notes.warn(
-            "There has been a failover, and no input shows whether the servers have a file. A primary \
-             with --replicaof among its arguments restarts as a replica, so fail back before any \
-             restart. Ask again with --cli, or pass the manifests.",
-        );
-    }
+    notes.range_ends.push(RangeEnd {
+        variation: Variation::RoleArguments,
+        condition: "take their roles from arguments",
+        assumed: "save their roles",
+        option: "--roles",
+    });
 }

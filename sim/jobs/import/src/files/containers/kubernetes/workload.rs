@@ -240,8 +240,6 @@ impl<'m> KubernetesWorkload<'m> {
             .text_at("spec.minReadySeconds")
             .parse()
             .unwrap_or(0);
-        // The controller ignores it for parallel pods (Kubernetes issue 119234).
-        let min_ready = if is_parallel { 0 } else { min_ready };
 
         let mut pod = PodSpec {
             kind: kind.to_owned(),
