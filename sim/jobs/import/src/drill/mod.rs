@@ -95,14 +95,8 @@ pub fn build(
         doubt_problems(&containers, notes);
     }
 
-    let upgrade_to = if drill.properties().upgrades {
-        let running = &sections.version;
-        Some(versions::upgrade_target(
-            running, deployment, options, notes,
-        )?)
-    } else {
-        None
-    };
+    let find_target = || versions::upgrade_target(&sections.version, deployment, options, notes);
+    let upgrade_to = drill.properties().upgrades.then(find_target).transpose()?;
     let parameters = DrillParameters {
         deployment,
         options,
