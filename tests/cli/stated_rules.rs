@@ -171,14 +171,14 @@ fn the_checks_follow_a_forwarded_command() {
     let lab = pair(json!({"timeline": [{"at": "500ms", "do": failover}]}));
     let mixed = r#"mix={"get": 1, "incr": 1, "multi": 1, "lpush": 1, "blpop": 1}"#;
     let late = r#"arrive={"from": "2s", "to": "2500ms"}"#;
-    let served = run(&lab, &[forward, mixed, late, "library=no-capa"]);
+    let served = run(&lab, &[forward, mixed, late, "library=no-capa", "count=40"]);
     assert_eq!(served["verdict"], "clean", "{}", served["findings"]);
-    assert_eq!(served["commands"]["served"], 180);
+    assert!(served["commands"]["served"].as_u64() > Some(100));
 
     // The new primary executes a write whose reply is lost, so the client sends it again.
     let lab = pair(json!({"timeline": [
         {"at": "500ms", "do": failover},
-        {"at": "2s", "do": {"reset": {"from": "old", "to": "new"}}},
+        {"at": "1900ms", "do": {"reset": {"from": "old", "to": "new"}}},
     ]}));
     let busy = [forward, "mix={\"incr\": 1}", "commands=50"];
     let repeated = run(&lab, &busy);

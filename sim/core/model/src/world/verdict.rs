@@ -11,7 +11,7 @@ use rebound_scenario::results::{
 };
 use rebound_scenario::scenario::external_clients::RecordedClients;
 use rebound_scenario::scenario::{Plan, replay_command};
-use rebound_server::valkey::{Behaviour, HandOverRule};
+use rebound_server::valkey::Behaviour;
 
 use super::recorder::TraceRecorder;
 use super::unused_slots;
@@ -105,9 +105,7 @@ impl TraceRecorder {
                 "{setting}, which the model does not simulate. Run the scenario with --server PATH."
             );
             self.checks.replace_findings(Cause::UnsimulatedSetting, why);
-        } else if visit.is_some() && plan.stated_rule().is_some_and(HandOverRule::forwards) {
-            let why = "The stated rule forwards commands, which the model does not simulate for \
-                       real clients. Use a modelled library.";
+        } else if let Some(why) = why_rule_is_ignored(plan, version) {
             self.checks
                 .replace_findings(Cause::UnsimulatedSetting, why.to_owned());
         } else if let Some(commands) = visit.and_then(RecordedClients::unmodelled_commands) {
@@ -300,6 +298,21 @@ impl TraceRecorder {
         } else {
             Verdict::Clean
         }
+    }
+}
+
+/// Returns the reason why a run does not follow its scenario's stated rule, if it does not.
+fn why_rule_is_ignored(plan: &Plan, version: &Behaviour) -> Option<&'static str> {
+    let rule = plan.stated_rule()?;
+    if version.binaries().is_some() {
+        Some("The scenario states a rule, which no real server has. Run it on the model.")
+    } else if plan.visit.is_some() && rule.forwards() {
+        Some(
+            "The stated rule forwards commands, which the model does not simulate for real \
+             clients. Use a modelled library.",
+        )
+    } else {
+        None
     }
 }
 
