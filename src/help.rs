@@ -98,6 +98,7 @@ const EXAMPLES: &[&str] = &[
     "compare --server ./unstable/valkey-server --server ./patched/valkey-server",
     "compare handover-slow --seeds 0..20 --versions 8.0.0-rc1,8.0.1",
     "compare clean-failover --vary command_timeout=100ms,2s",
+    "compare clean-failover --vary library=lettuce,valkey-go-redirect --versions 7.2.7,9.1",
     "compare sentinel-classic-crash --suggest",
     "scenarios",
     "scenarios clean-failover -o my-scenario.yaml",

@@ -168,7 +168,7 @@ fn options(arguments: &Arguments) -> Result<BenchmarkOptions, Failure> {
 fn check_options(arguments: &Arguments) -> Result<(), Failure> {
     let unsupported = [
         (arguments.suggest, "--suggest"),
-        (arguments.vary.is_some(), "--vary"),
+        (!arguments.vary.is_empty(), "--vary"),
         (arguments.side_by_side, "--side-by-side"),
         (arguments.programs.is_given(), "a program"),
         (arguments.servers.keeps_logs(), "--logs"),

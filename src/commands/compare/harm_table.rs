@@ -56,7 +56,7 @@ impl HarmTableLayout {
             lines.map(|line| display_width(line)).max().unwrap_or(0)
         };
         let widths: Vec<usize> = (0..grid.columns.len()).map(column_width).collect();
-        let labels = grid.rows.iter().map(|row| display_width(&row.label));
+        let labels = grid.rows.iter().map(|row| display_width(&row.choice));
         let label_width = labels.max().unwrap_or(0);
 
         // The labels give up their column only if the table then stays in one piece.
@@ -121,14 +121,19 @@ fn render_block(
         lines.push(out.paint(Style::Bold, &render_line("", &head)));
     }
 
+    let mut case = "";
     for row in &grid.rows {
+        if row.case != case {
+            case = &row.case;
+            lines.push(out.paint(Style::Bold, case));
+        }
         if layout.label_width.is_none() {
-            lines.push(format!("{gap}{}", row.label));
+            lines.push(format!("{gap}{}", row.choice));
         }
         let cells = row.cells[columns.clone()].iter();
         let height = cells.map(Vec::len).max().unwrap_or(0);
         for number in 0..height.max(1) {
-            let label = if number == 0 { &*row.label } else { "" };
+            let label = if number == 0 { &*row.choice } else { "" };
             let cell = |index: usize| {
                 let line = row.cells[index].get(number);
                 line.map_or_else(String::new, |line| paint(out, line))

@@ -46,10 +46,12 @@ pub struct Arguments {
     /// Try the changes that an operator can make, and rank them by their effect
     #[arg(long)]
     suggest: bool,
-    /// Compare these values of a setting or client parameter; the first is the baseline
+    /// Compare these values of a setting, rule or client parameter; the first is the baseline.
+    /// Repeat it, or add --versions, for a grid: the rules, or else the values of the first --vary,
+    /// are compared in each combination of the others
     // Clap would quote an invalid value, which may be a password.
     #[arg(long, value_name = "KEY=A,B,…", conflicts_with = "suggest")]
-    vary: Option<String>,
+    vary: Vec<String>,
     /// Compare the scenarios with each other; the first is the baseline
     #[arg(long, conflicts_with_all = ["suggest", "vary"])]
     side_by_side: bool,
@@ -101,7 +103,7 @@ pub enum TableFormat {
 impl Arguments {
     /// Returns whether the rows of the comparison are changes to one scenario.
     fn changes_scenario(&self) -> bool {
-        self.suggest || self.vary.is_some()
+        self.suggest || !self.vary.is_empty()
     }
 
     fn plans(&self, versions: &[&'static Behaviour]) -> Result<Vec<Arc<Plan>>, Failure> {
@@ -318,7 +320,7 @@ impl TableFormatArgument {
             }
             (TableFormat::Markdown, None) if out.quiet() => table::markdown_verdicts(report),
             (TableFormat::Markdown, _) => markdown(),
-            (TableFormat::Csv, Some(variants)) => variant_table::csv(variants),
+            (TableFormat::Csv, Some(variants)) => variant_table::csv(report, variants),
             (TableFormat::Csv, None) => table::csv(report),
         })?;
         out.flush()?;

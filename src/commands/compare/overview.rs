@@ -1,14 +1,14 @@
 //! The default text output of `rebound compare`: the table of harms, then the conclusion.
 
 use rebound_batch::compare::{HarmTable, ScenarioComparison};
-use rebound_sim::scenario::{escape, scenario_arguments};
+use rebound_sim::scenario::escape;
 use rebound_sim::valkey::Behaviour;
 
 use super::harm_table;
 use crate::output::{Output, Style};
-use crate::render::text::comparison::conclusion::{conclusion, sentences};
+use crate::render::text::comparison::conclusion::{conclusion, next_command, sentences};
 use crate::render::text::comparison::harms::too_few_seeds_note;
-use crate::render::text::format::{unvalidated_row, version_options};
+use crate::render::text::format::unvalidated_row;
 use crate::render::text::summary::{paragraph, warnings};
 
 /// Returns the text for one scenario.
@@ -54,23 +54,4 @@ pub fn text(
         text += "\n--verbose prints every figure and difference.\n";
     }
     text
-}
-
-/// Returns the command that shows the first behaviour that is not clean.
-fn next_command(scenario: &ScenarioComparison) -> Option<String> {
-    let mut columns = scenario.versions.iter();
-    let flagged = columns
-        .clone()
-        .find_map(|column| Some((column, column.worst_seed.as_ref()?)));
-    let (column, seed) = flagged.or_else(|| {
-        columns.find_map(|column| {
-            let step = column.steps.iter().find(|step| step.failed > 0)?;
-            Some((column, &step.example.as_ref()?.seed))
-        })
-    })?;
-    Some(format!(
-        "rebound run {} --seed {seed} {}",
-        scenario_arguments(&scenario.scenario_path, &scenario.overrides_to_reproduce()),
-        version_options(&column.version)
-    ))
 }

@@ -7,11 +7,14 @@ use super::harm_table;
 use super::table::{csv_field, markdown_table, text_table};
 use crate::output::{Output, Style};
 use crate::render::ci;
-use crate::render::ci::markdown::{code_block, escape};
+use crate::render::ci::markdown::{self, code_block, escape};
+use crate::render::text::comparison::conclusion::next_command;
 use crate::render::text::comparison::harms::too_few_seeds_note;
 use crate::render::text::comparison::rows::ComparisonRow;
+use crate::render::text::comparison::standings::Standings;
 use crate::render::text::comparison::variants::{
-    HEADS, best, caption, caveats, conclusion, discarded, instructions, notes, recipes, rows, title,
+    HEADS, best, caption, caveats, conclusion, details, discarded, instructions, recipes, rows,
+    title,
 };
 use crate::render::text::recipe;
 use crate::render::text::summary::{paragraph, warnings};
@@ -24,8 +27,7 @@ pub fn terminal(
     warnings: &[Vec<String>],
 ) -> String {
     let harms = report.tables.first();
-    let rows = rows(variants);
-    let table = text_table(out, "", &HEADS, &rows);
+    let table = text_table(out, "", &HEADS, &rows(variants));
     if out.quiet() {
         return table;
     }
@@ -34,6 +36,10 @@ pub fn terminal(
     if let Some(conclusion) = conclusion(variants) {
         text += &paragraph(&conclusion, "");
     }
+    let standings = Standings::of(report);
+    if let Some(standings) = &standings {
+        text += &standings_text(standings);
+    }
     if let Some(harms) = harms {
         text += &harm_table::terminal(out, harms);
     }
@@ -41,15 +47,22 @@ pub fn terminal(
         text += &format!("\n{table}\n{}", paragraph(&caption(report), ""));
     }
 
-    // The first row is the baseline, with which the notes compare each other row.
-    for (index, row) in rows.iter().enumerate().skip(1) {
-        text += &format!("\n{}\n", out.paint(Style::Bold, &row.label));
-        for note in notes(variants, harms, index, out.verbose()) {
-            text += &paragraph(&note, "  ");
+    let is_grid = standings.is_some_and(|standings| standings.cases.len() > 1);
+    if is_grid && !out.verbose() {
+        if let Some(command) = report.scenarios.iter().find_map(next_command) {
+            text += &format!("\nNext:\n  {command}\n");
         }
-    }
-    if let Some(note) = harms.and_then(too_few_seeds_note) {
-        text += &format!("\n{}", paragraph(note, ""));
+        text +=
+            "\n--verbose prints each row's differences, and the command that repeats its run.\n";
+    } else {
+        for row in details(report, variants, out.verbose()) {
+            text += &format!("\n{}\n", out.paint(Style::Bold, &row.label));
+            text.extend(row.notes.iter().map(|note| paragraph(note, "  ")));
+            text.extend(row.command.map(|command| format!("  {command}\n")));
+        }
+        if let Some(note) = harms.and_then(too_few_seeds_note) {
+            text += &format!("\n{}", paragraph(note, ""));
+        }
     }
     for sentence in discarded(variants) {
         text += &format!("\n{}", paragraph(&sentence, ""));
@@ -76,6 +89,20 @@ pub fn terminal(
     text
 }
 
+fn standings_text(standings: &Standings) -> String {
+    let mut text = paragraph(&standings.answer, "");
+    for case in &standings.cases {
+        if !case.name.is_empty() {
+            text += &paragraph(&case.name, "");
+        }
+        for row in &case.unbeaten {
+            // Cutting two spaces from the first line gives a hanging indent.
+            text += &paragraph(row, "    ")[2..];
+        }
+    }
+    text + "\n"
+}
+
 /// Returns the table of figures in Markdown.
 pub fn markdown_figures(variants: &VariantComparison) -> String {
     let escaped = |row: ComparisonRow| ComparisonRow {
@@ -90,6 +117,20 @@ pub fn markdown(report: &CompareReport, variants: &VariantComparison) -> String 
     let harms = report.tables.first();
     let sentence = |text: String| format!("\n{}\n", escape(&text));
     let mut text = format!("## {}\n", escape(&title(report)));
+    if let Some(standings) = Standings::of(report) {
+        text += &format!("\n{}\n", markdown::paragraph(&standings.answer));
+        for case in standings.cases {
+            if !case.name.is_empty() {
+                text += &format!("\n**{}**\n", escape(&case.name));
+            }
+            text.push('\n');
+            text.extend(
+                case.unbeaten
+                    .iter()
+                    .map(|row| format!("- {}\n", escape(row))),
+            );
+        }
+    }
     if let Some(harms) = harms {
         text += &format!("\n{}", harm_table::markdown(harms));
     }
@@ -97,13 +138,12 @@ pub fn markdown(report: &CompareReport, variants: &VariantComparison) -> String 
     text.extend(caveats(report, variants).into_iter().map(sentence));
     text += &format!("\n{}", markdown_figures(variants));
     text += &sentence(caption(report));
-    for (index, row) in rows(variants).iter().enumerate().skip(1) {
+    for row in details(report, variants, false) {
         text += &format!("\n### {}\n", escape(&row.label));
-        text.extend(
-            notes(variants, harms, index, false)
-                .into_iter()
-                .map(sentence),
-        );
+        text.extend(row.notes.into_iter().map(sentence));
+        if let Some(command) = row.command {
+            text += &format!("\n{}", code_block(&[command]));
+        }
     }
     text.extend(discarded(variants).into_iter().map(sentence));
     if let Some((label, change)) = best(variants) {
@@ -119,7 +159,7 @@ pub fn markdown(report: &CompareReport, variants: &VariantComparison) -> String 
 }
 
 /// Returns one CSV line for each statistic. Times are in nanoseconds.
-pub fn csv(variants: &VariantComparison) -> String {
+pub fn csv(report: &CompareReport, variants: &VariantComparison) -> String {
     let mut text = "variant,figure,statistic,value\n".to_owned();
     for row in &variants.rows {
         for (name, figure) in &row.figures {
@@ -138,6 +178,13 @@ pub fn csv(variants: &VariantComparison) -> String {
             for (statistic, value) in values {
                 text += &format!("{},{name},{statistic},{value}\n", csv_field(&row.label));
             }
+        }
+    }
+
+    for row in report.tables.iter().flat_map(|table| &table.rows) {
+        if let Some(standing) = &row.standing {
+            let better = standing.beaten_by.len();
+            text += &format!("{},beaten-by,count,{better}\n", csv_field(&row.label));
         }
     }
     text

@@ -1,8 +1,12 @@
 //! Comparisons of scenarios with each other: `--side-by-side`, `--vary` and `--suggest`.
 
+use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::compare::{CompareReport, ScenarioVariant, compare_variants, suggest};
+use itertools::Itertools;
+use rebound_batch::compare::{
+    CompareReport, ScenarioVariant, check_versions, compare_variants, suggest,
+};
 use rebound_sim::scenario::{Plan, ScenarioOverride};
 use rebound_sim::valkey::Behaviour;
 
@@ -10,7 +14,11 @@ use super::{Arguments, default_seeds, warnings_of};
 use crate::arguments::{check_modelled, check_runnable, load_plan};
 use crate::exit::Failure;
 use crate::output::Output;
+use crate::render::text::format::grouped;
 use crate::render::text::summary::warnings::SimulatedVersions;
+
+/// The most rows of `--vary`. Nobody reads a longer table, and rows are compared in pairs.
+const MAX_ROWS: u64 = 100;
 
 /// Runs the comparison, and returns its report with the warnings about its scenarios. `versions`
 /// are those that the options select.
@@ -21,7 +29,11 @@ pub fn run(
 ) -> Result<(CompareReport, Vec<Vec<String>>), Failure> {
     check_options(arguments, behaviours)?;
     let seeds = arguments.seeds.given();
-    let variants = scenario_variants(arguments, behaviours.first().copied())?;
+    let variants = if arguments.vary.is_empty() {
+        files(arguments, behaviours.first().copied())?
+    } else {
+        grid(arguments, behaviours)?
+    };
     let threads = arguments.jobs.threads();
     let comparison = out.with_spinner(&variants[0].plan.name, || {
         if arguments.suggest {
@@ -45,17 +57,19 @@ pub fn run(
 
 /// Rejects the options that apply only to a comparison of behaviours.
 fn check_options(arguments: &Arguments, versions: &[&Behaviour]) -> Result<(), Failure> {
-    let mode = match (&arguments.vary, arguments.suggest) {
-        (Some(_), _) => "--vary",
-        (None, true) => "--suggest",
-        (None, false) => "--side-by-side",
+    let mode = if arguments.suggest {
+        "--suggest"
+    } else if arguments.side_by_side {
+        "--side-by-side"
+    } else {
+        "--vary"
     };
     let problem = if arguments.changes_scenario() && arguments.scenarios.len() > 1 {
         format!(
             "changes one scenario, but {} are given",
             arguments.scenarios.len()
         )
-    } else if versions.len() > 1 {
+    } else if versions.len() > 1 && arguments.vary.is_empty() {
         "runs under one version: expected one name in --versions, or one --server PATH".to_owned()
     } else if arguments.seeds.resume.is_some() {
         "keeps no checkpoint: leave out --resume and --shard".to_owned()
@@ -69,55 +83,116 @@ fn check_options(arguments: &Arguments, versions: &[&Behaviour]) -> Result<(), F
     Err(Failure::usage(format!("{mode} {problem}")))
 }
 
-/// Returns the rows of the comparison. Each runs under `chosen`, or else its own behaviour.
-fn scenario_variants(
+fn load(arguments: &Arguments, path: &Path) -> Result<Arc<Plan>, Failure> {
+    let plan = load_plan(path, &arguments.overrides)?;
+    arguments.programs.apply(plan)
+}
+
+/// Returns a row that runs under the `named` behaviour, or else under its own.
+fn row(
+    choice: String,
+    plan: Arc<Plan>,
+    named: Option<&'static Behaviour>,
+) -> Result<ScenarioVariant, Failure> {
+    let version = named.unwrap_or(plan.version);
+    check_runnable(&plan, version)?;
+    Ok(ScenarioVariant::new(choice, plan, version))
+}
+
+/// Returns a row for each scenario.
+fn files(
     arguments: &Arguments,
-    chosen: Option<&'static Behaviour>,
+    named: Option<&'static Behaviour>,
 ) -> Result<Vec<ScenarioVariant>, Failure> {
-    let variant = |label: String, plan: Arc<Plan>| -> Result<ScenarioVariant, Failure> {
-        let version = chosen.unwrap_or(plan.version);
-        check_runnable(&plan, version)?;
-        Ok(ScenarioVariant::new(label, plan, version))
-    };
-    let load = |path| {
-        arguments
-            .programs
-            .apply(load_plan(path, &arguments.overrides)?)
-    };
+    let rows = arguments.scenarios.iter().map(|path| {
+        // With `--suggest`, the scenario is the baseline for the rows of suggested changes.
+        let choice = if arguments.suggest {
+            "unchanged".to_owned()
+        } else {
+            path.display().to_string()
+        };
+        row(choice, load(arguments, path)?, named)
+    });
+    rows.collect()
+}
 
-    let Some(vary) = &arguments.vary else {
-        let files = arguments.scenarios.iter().map(|path| {
-            // With `--suggest`, the scenario is the baseline for the rows of suggested changes.
-            let label = if arguments.suggest {
-                "unchanged".to_owned()
-            } else {
-                path.display().to_string()
-            };
-            variant(label, load(path)?)
-        });
-        return files.collect();
-    };
+/// Returns a row for each combination of the varied values and `versions`, case by case.
+fn grid(
+    arguments: &Arguments,
+    versions: &[&'static Behaviour],
+) -> Result<Vec<ScenarioVariant>, Failure> {
+    let plan = load(arguments, &arguments.scenarios[0])?;
+    let mut axes = parse_axes(&arguments.vary, versions)?;
 
-    let plan = load(&arguments.scenarios[0])?;
-    let changes = parse_values(vary).map_err(|why| Failure::usage(format!("--vary: {why}")))?;
-    // Real servers also take the settings that the model lacks.
-    if chosen.is_none_or(|version| version.binaries().is_none()) {
-        check_modelled("--vary", &changes, None)?;
+    // A maintainer chooses the rule, whatever the order of the options. The last axis varies fastest.
+    let chosen = axes.iter().position(|axis| axis[0].key() == "rule");
+    let choices = axes.remove(chosen.unwrap_or(0));
+    axes.push(choices);
+
+    let mut named: Vec<_> = versions.iter().copied().map(Some).collect();
+    if named.is_empty() {
+        named.push(None);
     }
 
-    let varied = changes.iter().map(|change| {
+    let mut rows = Vec::new();
+    let combinations = axes.into_iter().multi_cartesian_product();
+    for (version, changes) in named.into_iter().cartesian_product(combinations) {
         let changed = plan
-            .with_overrides_of("--vary", std::slice::from_ref(change))
+            .with_overrides_of("--vary", &changes)
             .map_err(|error| Failure::usage(error.to_string()))?;
-        if chosen.is_some() && changed.version.name != plan.version.name {
+        if version.is_some() && changed.version.name != plan.version.name {
             return Err(Failure::usage(
                 "--vary changes the version, which --versions and --server override: leave out \
                  one of them",
             ));
         }
-        variant(change.to_string(), Arc::new(changed))
-    });
-    varied.collect()
+
+        let mut given: Vec<String> = changes.iter().map(ToString::to_string).collect();
+        let choice = given.pop().unwrap_or_default();
+        if let Some(version) = version
+            && versions.len() > 1
+        {
+            given.push(format!("version={}", version.name));
+        }
+        rows.push(ScenarioVariant {
+            case: given.join(" "),
+            ..row(choice, Arc::new(changed), version)?
+        });
+    }
+    Ok(rows)
+}
+
+/// Returns the values of each `--vary`, if they form a valid grid with `versions`.
+fn parse_axes(
+    options: &[String],
+    versions: &[&'static Behaviour],
+) -> Result<Vec<Vec<ScenarioOverride>>, Failure> {
+    let refusal = |why: String| Failure::usage(format!("--vary: {why}"));
+    let axes = options.iter().map(|text| parse_values(text));
+    let axes: Vec<_> = axes.try_collect().map_err(refusal)?;
+
+    if let Some(name) = axes.iter().map(|axis| axis[0].name()).duplicates().next() {
+        return Err(refusal(format!(
+            "{name} is varied twice: expected all of its values in one list"
+        )));
+    }
+    let sizes = axes.iter().map(Vec::len).chain([versions.len().max(1)]);
+    let rows = sizes.fold(1, |rows: u64, size| rows.saturating_mul(size as u64));
+    if rows > MAX_ROWS {
+        return Err(refusal(format!(
+            "the values make {} rows: expected at most {MAX_ROWS}",
+            grouped(rows)
+        )));
+    }
+
+    if !versions.is_empty() {
+        check_versions(versions)?;
+    }
+    // Real servers also take the settings that the model lacks.
+    if versions.is_empty() || versions.iter().any(|version| version.binaries().is_none()) {
+        check_modelled("--vary", &axes.concat(), None)?;
+    }
+    Ok(axes)
 }
 
 /// Parses `KEY=A,B,C`. A comma inside brackets, braces or double quotes belongs to its value.

@@ -162,6 +162,19 @@ impl PairedHarmTally {
         self.0.get(&harm).copied().unwrap_or_default()
     }
 
+    /// Returns whether some total is notably lower after the change, even if chance can explain that.
+    pub fn has_lower_total(&self) -> bool {
+        self.0.iter().any(|(harm, tally)| {
+            let [before, after] = tally.totals;
+            let margin = if *harm == Harm::LongOutage {
+                Margin::NOTABLE_WAIT
+            } else {
+                Margin::TOTAL_OF_SEEDS
+            };
+            margin.is_worse(before, after)
+        })
+    }
+
     fn changes(&self) -> Vec<HarmChange> {
         HarmChange::of_all(|harm| self.of(harm).totals)
     }

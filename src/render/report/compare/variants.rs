@@ -6,8 +6,10 @@ use crate::render::html::{self, Cell, Markup, Table, markup};
 use crate::render::report::commands_over_time::{self, CommandRateChartInput};
 use crate::render::report::{assets, fix, trial};
 use crate::render::text::comparison::rows::ComparisonRow;
+use crate::render::text::comparison::standings::Standings;
 use crate::render::text::comparison::variants::{
-    HEADS, best, caption, caveats, conclusion, discarded, instructions, notes, recipes, rows, title,
+    HEADS, best, caption, caveats, conclusion, details, discarded, instructions, recipes, rows,
+    title,
 };
 
 /// Renders the page.
@@ -30,6 +32,7 @@ pub fn page(
     );
     let body = [
         html::heading(&title, &markup!("Model {}.", report.model)),
+        Standings::of(report).map_or_else(Markup::default, render_standings),
         harms.map_or_else(Markup::default, |harms| {
             super::harms::table("Variant", harms)
         }),
@@ -38,12 +41,27 @@ pub fn page(
             None => html::caveats(&caveats),
         },
         render_table(report, &rows),
-        render_effects(variants, harms, &rows),
+        render_effects(report, variants),
         how_to_apply(report, variants),
         trial::recipes(recipes(variants)),
         commands_over_time::section(&activities.collect::<Vec<_>>()),
     ];
     assets::page(&title, body, None)
+}
+
+fn render_standings(standings: Standings) -> Markup {
+    let mut html = html::answer(&[], &standings.answer);
+    for case in standings.cases {
+        if !case.name.is_empty() {
+            html.push(markup!("<p><strong>{}</strong></p>\n", case.name));
+        }
+        let rows = case
+            .unbeaten
+            .iter()
+            .map(|row| markup!("<li>{}</li>\n", row));
+        html.push(markup!("<ul>\n{}</ul>\n", rows.collect::<Markup>()));
+    }
+    html
 }
 
 fn render_table(report: &CompareReport, rows: &[ComparisonRow]) -> Markup {
@@ -57,15 +75,16 @@ fn render_table(report: &CompareReport, rows: &[ComparisonRow]) -> Markup {
     table.render()
 }
 
-fn render_effects(
-    variants: &VariantComparison,
-    harms: Option<&HarmTable>,
-    rows: &[ComparisonRow],
-) -> Markup {
+fn render_effects(report: &CompareReport, variants: &VariantComparison) -> Markup {
     let mut html = Markup::default();
-    for (index, row) in rows.iter().enumerate().skip(1) {
-        let notes = html::paragraph(&notes(variants, harms, index, false).join(" "));
-        html.push(markup!("<h3>{}</h3>\n{}", row.label, notes));
+    for row in details(report, variants, false) {
+        html.push(markup!("<h3>{}</h3>\n", row.label));
+        if !row.notes.is_empty() {
+            html.push(html::paragraph(&row.notes.join(" ")));
+        }
+        if let Some(command) = row.command {
+            html.push(markup!("<p>{}</p>\n", html::command(&command)));
+        }
     }
     html.push(html::paragraphs(&discarded(variants)));
     if html == Markup::default() {

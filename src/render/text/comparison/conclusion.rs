@@ -9,17 +9,18 @@ use rebound_batch::compare::{
     FindingChange, FindingTrend, HarmTable, Metric, MetricUnit, ScenarioComparison, VersionResults,
 };
 use rebound_sim::results::{CheckId, VerdictCounts};
+use rebound_sim::scenario::{scenario_arguments, shell_word};
 
 use super::harms::{changes_of, describe_changes};
 use super::rows::{ComparisonRow, against_first, change, mean, spread};
-use crate::render::text::format::{count, detection_limit, grouped};
+use crate::render::text::format::{count, detection_limit, grouped, version_options};
 use crate::render::text::summary::step_count;
 
 /// A difference below this fraction of the baseline's mean is negligible.
 pub const NEGLIGIBLE: f64 = 0.01;
 
 /// The metrics that count as a remedy's cost: those that an application or an operator feels.
-const COSTS: [Metric; 9] = [
+pub(super) const COSTS: [Metric; 9] = [
     Metric::LostWrites,
     Metric::DuplicateWrites,
     Metric::StaleReads,
@@ -127,6 +128,35 @@ pub fn conclusion(scenario: &ScenarioComparison, harms: Option<&HarmTable>) -> S
     sentences.join(" ")
 }
 
+/// Returns the command that shows the first behaviour that is not clean.
+pub fn next_command(scenario: &ScenarioComparison) -> Option<String> {
+    let mut columns = scenario.versions.iter();
+    let flagged = columns
+        .clone()
+        .find_map(|column| Some((column, column.worst_seed.as_ref()?)));
+    let (column, seed) = flagged.or_else(|| {
+        columns.find_map(|column| {
+            let step = column.steps.iter().find(|step| step.failed > 0)?;
+            Some((column, &step.example.as_ref()?.seed))
+        })
+    })?;
+    Some(run_command(scenario, column, seed))
+}
+
+/// Returns the command that repeats one run.
+pub(super) fn run_command(
+    scenario: &ScenarioComparison,
+    column: &VersionResults,
+    seed: &str,
+) -> String {
+    format!(
+        "rebound run {} --seed {} {}",
+        scenario_arguments(&scenario.scenario_path, &scenario.overrides_to_reproduce()),
+        shell_word(seed),
+        version_options(&column.version)
+    )
+}
+
 /// Returns each behaviour's name with a summary of its findings and costs. The reports of earlier
 /// releases have no `harms`.
 pub fn sentences<'a>(
@@ -170,7 +200,7 @@ fn describe_findings(column: &VersionResults, changes: Option<&[FindingChange]>)
     sentences
 }
 
-fn describe_verdicts(verdicts: &VerdictCounts) -> String {
+pub(super) fn describe_verdicts(verdicts: &VerdictCounts) -> String {
     let runs = verdicts.total();
     let all = count(runs, "run");
     let mut text = match (verdicts.flagged, verdicts.clean) {

@@ -33,6 +33,9 @@ pub struct HarmColumn {
 
 pub struct HarmGridRow {
     pub label: String,
+    /// The two parts of the label. The case is empty unless the table is a grid.
+    pub choice: String,
+    pub case: String,
     /// The lines of each cell.
     pub cells: Vec<Vec<HarmLine>>,
 }
@@ -125,8 +128,14 @@ impl HarmGrid {
                 }
             }
             cells.resize_with(columns.len(), Vec::new);
+            let (choice, case) = match &row.standing {
+                Some(standing) => (standing.choice.clone(), standing.case.clone()),
+                None => (row.label.clone(), String::new()),
+            };
             HarmGridRow {
                 label: row.label.clone(),
+                choice,
+                case,
                 cells,
             }
         };
@@ -236,7 +245,12 @@ pub fn stale_read_note(table: &HarmTable) -> Option<String> {
         row.allows_stale_reads && counts.all(|count| count == 0)
     };
     let labels: Vec<&String> = (table.rows.iter().filter(shows_none))
-        .map(|row| &row.label)
+        .map(|row| {
+            row.standing
+                .as_ref()
+                .map_or(&row.label, |standing| &standing.choice)
+        })
+        .unique()
         .collect();
 
     // A risk that all rows share is no reason to choose among them.

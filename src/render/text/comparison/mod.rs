@@ -3,4 +3,5 @@
 pub mod conclusion;
 pub mod harms;
 pub mod rows;
+pub mod standings;
 pub mod variants;

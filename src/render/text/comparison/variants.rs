@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use rebound_batch::compare::{
-    CompareReport, HarmTable, Metric, SuggestedScenarioChange, VariantComparison,
+    CompareReport, FindingChange, Metric, SuggestedScenarioChange, VariantComparison,
     VariantMetricStats, VariantMetricVerdict, VariantSummary,
 };
 use rebound_recipes::RecipeExcerpt;
 use rebound_sim::scenario::{scenario_arguments, shell_word};
 
+use super::conclusion::{next_command, run_command};
 use super::harms::{changes_of, describe_changes};
 use super::rows::{ComparisonRow, difference, mean};
 use crate::render::text::fix;
@@ -45,7 +46,7 @@ const SIDE_EFFECTS: [Metric; 8] = [
     Metric::Connections,
 ];
 
-fn name(metric: Metric) -> &'static str {
+pub(super) fn name(metric: Metric) -> &'static str {
     let column = COLUMNS.iter().position(|column| *column == metric);
     column.map_or(metric.words(), |index| HEADS[index])
 }
@@ -150,16 +151,70 @@ pub fn conclusion(variants: &VariantComparison) -> Option<String> {
     })
 }
 
-/// Returns the sentences that compare the variant at `index` with the baseline. `verbose` covers
-/// every metric, and adds the interval of each difference.
-pub fn notes(
+/// The paragraph about one row.
+pub struct RowDetails {
+    pub label: String,
+    /// The comparison with the baseline. Empty for the baseline itself.
+    pub notes: Vec<String>,
+    /// The command that repeats the row's worst run, or else its first. A suggestion has none.
+    pub command: Option<String>,
+}
+
+/// Returns the paragraph of each row that has one. `verbose` covers every metric, and adds the
+/// interval of each difference.
+pub fn details(
+    report: &CompareReport,
     variants: &VariantComparison,
-    harms: Option<&HarmTable>,
-    index: usize,
+    verbose: bool,
+) -> Vec<RowDetails> {
+    let harms = report.tables.first();
+    let mut all = Vec::new();
+    let mut baseline = 0;
+    for (index, (row, scenario)) in rows(variants)
+        .into_iter()
+        .zip(&report.scenarios)
+        .enumerate()
+    {
+        let mut figures = variants.rows[index].figures.values();
+        let notes = if figures.all(|figure| figure.against_first.is_none()) {
+            baseline = index;
+            Vec::new()
+        } else {
+            let changes = changes_of(harms, index).unwrap_or_default();
+            notes(
+                &variants.rows[baseline],
+                &variants.rows[index],
+                changes,
+                verbose,
+            )
+        };
+
+        let mut command = None;
+        if variants.search.is_none()
+            && let Some(column) = scenario.versions.first()
+        {
+            let first_run = || run_command(scenario, column, &report.seeds.from);
+            command = Some(next_command(scenario).unwrap_or_else(first_run));
+        }
+
+        if !notes.is_empty() || command.is_some() {
+            all.push(RowDetails {
+                label: row.label,
+                notes,
+                command,
+            });
+        }
+    }
+    all
+}
+
+/// Returns the sentences that compare `row` with its baseline, `first`.
+fn notes(
+    first: &VariantSummary,
+    row: &VariantSummary,
+    changes: &[FindingChange],
     verbose: bool,
 ) -> Vec<String> {
-    let first = &variants.rows[0];
-    let row = &variants.rows[index];
     let metrics = if verbose {
         Metric::ALL.to_vec()
     } else {
@@ -192,13 +247,15 @@ pub fn notes(
 
     // A harm that only one side has is no noise, even if it is too rare for these seeds to confirm.
     let is_one_sided = |metric: &Metric| {
-        let mut figures = [first, row].into_iter().filter_map(|it| it.figure(*metric));
+        let mut figures = [first, row]
+            .into_iter()
+            .filter_map(|side| side.figure(*metric));
         figures.any(|figure| figure.mean == 0.0)
     };
     let (rare, noisy): (Vec<Metric>, Vec<Metric>) =
         uncertain.iter().copied().partition(is_one_sided);
 
-    let mut effects = describe_changes(changes_of(harms, index).unwrap_or_default());
+    let mut effects = describe_changes(changes);
     let lists = [
         list("Lower", VariantMetricVerdict::Lower, &metrics),
         list(higher, VariantMetricVerdict::Higher, &metrics),

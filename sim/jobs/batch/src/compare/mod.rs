@@ -17,7 +17,7 @@ mod variants;
 mod work;
 
 pub use findings::CheckFindingCounts;
-pub use harms::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable};
+pub use harms::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable, RowStanding};
 pub use rebound_pool::sinks::metrics::{Metric, MetricUnit, RedirectPostponeTimeSeries};
 pub use report::{
     CompareReport, ConfidenceMethod, DistributionSummary, MeanDifference, ScenarioComparison,

@@ -12,7 +12,7 @@ use crate::own_versions::OwnVersions;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HarmTable {
-    /// The rows. The first is the baseline.
+    /// The rows. The first of each case is its baseline.
     pub rows: Vec<HarmRow>,
     /// The processes whose version is not that of each row. Missing if there are none, or if the
     /// scenario's file was not at hand when shards were merged.
@@ -37,9 +37,26 @@ pub struct HarmRow {
     /// True if the runs had a hand-over, in which this version lets the demoted primary answer
     /// reads. Those can be stale, even if none of these runs shows it.
     pub allows_stale_reads: bool,
-    /// Each check that has findings here or in the first row. Null for the first row, and if an
+    /// Each check that has findings here or in the baseline. Null for the baseline, and if an
     /// earlier release ran some of the seeds.
     pub against_first: Option<Vec<FindingChange>>,
+    /// The row's rank among `variants`. Missing in other tables, and in those of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standing: Option<RowStanding>,
+}
+
+/// The rank of a row among the rows of its case.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RowStanding {
+    /// The given values, such as `library=lettuce version=9.1`. Empty if there is only one case.
+    pub case: String,
+    /// The file or the value that sets the row apart in its case, such as `rule=forward`.
+    pub choice: String,
+    /// The choices of this case that are clearly better in some harm, and worse in none.
+    pub beaten_by: Vec<String>,
+    /// True if the row has a hand-over or a stated rule, but no request met a hand-over.
+    pub is_hand_over_untested: bool,
 }
 
 /// The harm to one client group. Counts are totals over all runs. A count is null if it is

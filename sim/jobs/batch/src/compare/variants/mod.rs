@@ -13,7 +13,7 @@ use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
 use super::harms::{CaseTally, HarmRow, HarmTable, RowStanding};
-use super::report::{CompareReport, ScenarioComparison, VersionResults};
+use super::report::{CompareReport, ScenarioComparison};
 use super::state::count_runs;
 use super::work::{VERIFY_EVERY, measure_run};
 use crate::error::Error;
@@ -97,12 +97,23 @@ pub fn compare_variants(
     let mut harm_rows = Vec::new();
     for case in variants.chunk_by(|one, other| one.case == other.case) {
         let (tallies, harms) = run_case(case, seeds, threads)?;
-        for (index, tally) in tallies.iter().enumerate() {
+        let mut of_case = Vec::new();
+        for (index, (variant, tally)) in case.iter().zip(&tallies).enumerate() {
             let baseline = (index > 0).then(|| &tallies[0]);
             let (scenario, summary) = tally.report(baseline, variants.len() - 1);
-            harm_rows.push(harm_row(case, index, &harms, &scenario.versions[0]));
+            of_case.push(harms.against_first(index).report(
+                &summary.label,
+                variant.version,
+                variant.plan.stated_rule(),
+                &scenario.versions[0],
+                baseline.is_none(),
+            ));
             rows.push((scenario, summary));
         }
+        for index in 0..case.len() {
+            of_case[index].standing = Some(standing(case, &of_case, &harms, index));
+        }
+        harm_rows.extend(of_case);
     }
 
     let table = HarmTable {
@@ -139,30 +150,29 @@ fn run_case<'a>(
     Ok((tallies, harms))
 }
 
-/// Returns the row of the variant at `index` of its `case`.
-fn harm_row(
+/// Ranks the variant at `index` of its `case`, whose results are `rows` and `harms`.
+fn standing(
     case: &[ScenarioVariant],
-    index: usize,
+    rows: &[HarmRow],
     harms: &CaseTally,
-    results: &VersionResults,
-) -> HarmRow {
+    index: usize,
+) -> RowStanding {
+    // A known risk of stale reads counts against a row, even if these runs show none.
+    let is_better = |other: &usize| {
+        let adds_risk = rows[*other].allows_stale_reads && !rows[index].allows_stale_reads;
+        harms.is_beaten(index, *other) && !adds_risk
+    };
+    let better = (0..case.len()).filter(is_better);
+
     let variant = &case[index];
-    let rule = variant.plan.stated_rule();
-    let better = (0..case.len()).filter(|other| harms.is_beaten(index, *other));
-    let standing = RowStanding {
+    RowStanding {
         case: variant.case.clone(),
         choice: variant.choice.clone(),
         beaten_by: better.map(|other| case[other].choice.clone()).collect(),
         is_hand_over_untested: match harms.met_requests(index) {
             Some(requests) => requests == 0,
-            None => rule.is_some(),
+            None => variant.plan.stated_rule().is_some(),
         },
-    };
-
-    let tally = harms.against_first(index);
-    HarmRow {
-        standing: Some(standing),
-        ..tally.report(&variant.label(), variant.version, rule, results, index == 0)
     }
 }
 

@@ -14,8 +14,8 @@ pub use rebound_advice::report::SuggestedScenarioChange;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct VariantComparison {
-    /// One row for each entry of `scenarios`. The first is the baseline. Suggested changes follow
-    /// it, the best first.
+    /// One row for each entry of `scenarios`. The first is the baseline, and in a grid so is the
+    /// first of each case. Suggested changes follow it, the best first.
     pub rows: Vec<VariantSummary>,
     /// The search of `--suggest`. Missing in other comparisons.
     #[serde(default, skip_serializing_if = "Option::is_none")]

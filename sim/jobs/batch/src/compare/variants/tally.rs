@@ -109,7 +109,7 @@ impl<'a> VariantTally<'a> {
         let mut steps: Vec<ExecutedTimelineStep> = timed.collect();
         steps.compact_sort_by_key(|step| step.at_ns);
         let summary = VariantSummary {
-            label: self.variant.label.clone(),
+            label: self.variant.label(),
             figures: self.metric_summaries(baseline, variants),
             steps,
             change: None,

@@ -1,0 +1,134 @@
+//! The conclusion of a comparison of variants: the rows that no other row beats, and their prices.
+
+use itertools::Itertools;
+use rebound_batch::compare::{
+    CompareReport, HarmRow, Metric, MetricUnit, RowStanding, VersionResults,
+};
+use rebound_trial::chance::DECIDING_SEEDS;
+
+use super::conclusion::{COSTS, describe_verdicts};
+use super::rows::{spread, sum, value};
+use super::variants::name;
+
+/// The unbeaten rows of a comparison as text.
+pub struct Standings {
+    /// The sentences about all cases together.
+    pub answer: String,
+    pub cases: Vec<CaseStandings>,
+}
+
+pub struct CaseStandings {
+    /// Empty if there is only one case.
+    pub name: String,
+    /// The sentences about each unbeaten row.
+    pub unbeaten: Vec<String>,
+}
+
+/// One row with its results.
+struct RankedRow<'a> {
+    standing: &'a RowStanding,
+    harm: &'a HarmRow,
+    results: &'a VersionResults,
+}
+
+impl Standings {
+    /// Returns `None` for `--suggest`, and for the reports of earlier releases.
+    pub fn of(report: &CompareReport) -> Option<Standings> {
+        let mut rows = Vec::new();
+        for (harm, scenario) in report.tables.first()?.rows.iter().zip(&report.scenarios) {
+            rows.push(RankedRow {
+                standing: harm.standing.as_ref()?,
+                harm,
+                results: scenario.versions.first()?,
+            });
+        }
+
+        let cases = rows.chunk_by(|one, other| one.standing.case == other.standing.case);
+        let cases = cases.map(|rows| CaseStandings {
+            name: rows[0].standing.case.clone(),
+            unbeaten: (rows.iter().filter(|row| row.is_unbeaten()))
+                .map(RankedRow::describe)
+                .collect(),
+        });
+        let cases: Vec<CaseStandings> = cases.collect();
+
+        let mut answer = String::new();
+        if report.seeds.done < DECIDING_SEEDS {
+            answer += &format!("It takes {DECIDING_SEEDS} seeds to show that a row is beaten. ");
+        }
+        if cases.len() > 1 {
+            answer += &in_every_case(&rows, "clean", RankedRow::is_clean);
+            answer += &in_every_case(&rows, "unbeaten", RankedRow::is_unbeaten);
+            answer += "In each case, no other row beats these in every harm:";
+        } else {
+            answer += "No other row beats these in every harm:";
+        }
+        Some(Standings { answer, cases })
+    }
+}
+
+/// Names the choices whose rows all have a `quality`.
+fn in_every_case<'a>(
+    rows: &[RankedRow<'a>],
+    quality: &str,
+    has_quality: fn(&RankedRow<'a>) -> bool,
+) -> String {
+    let mut choices: Vec<&String> = rows
+        .iter()
+        .map(|row| &row.standing.choice)
+        .unique()
+        .collect();
+    for row in rows.iter().filter(|row| !has_quality(row)) {
+        choices.retain(|choice| **choice != row.standing.choice);
+    }
+
+    match choices[..] {
+        [] => format!("No choice is {quality} in every case. "),
+        [only] => format!("Only {only} is {quality} in every case. "),
+        _ => format!(
+            "These are {quality} in every case: {}. ",
+            choices.iter().join(", ")
+        ),
+    }
+}
+
+impl RankedRow<'_> {
+    fn is_unbeaten(&self) -> bool {
+        self.standing.beaten_by.is_empty()
+    }
+
+    fn is_clean(&self) -> bool {
+        let verdicts = &self.results.verdicts;
+        verdicts.clean == verdicts.total() && !self.standing.is_hand_over_untested
+    }
+
+    /// Gives the row's verdicts and all of its harm, since an unbeaten row need not be a safe one.
+    fn describe(&self) -> String {
+        let results = self.results;
+        let verdicts = describe_verdicts(&results.verdicts);
+        let mut text = format!("{}: {verdicts}", self.standing.choice);
+        if !results.findings.is_empty() {
+            text += &format!(" ({})", results.findings.keys().join(", "));
+        }
+
+        let cost = |metric: Metric| {
+            let figure = match metric.unit() {
+                MetricUnit::Nanos => spread(results, metric).max,
+                MetricUnit::Runs | MetricUnit::Count => sum(results, metric),
+            };
+            (figure > 0).then(|| format!("{} {}", name(metric), value(metric.unit(), figure)))
+        };
+        let mut costs: Vec<String> = COSTS.into_iter().filter_map(cost).collect();
+        if self.harm.allows_stale_reads && sum(results, Metric::StaleReads) == 0 {
+            costs.push("possible stale reads".to_owned());
+        }
+        if !costs.is_empty() {
+            text += &format!(". Price: {}", costs.join("; "));
+        }
+
+        if self.standing.is_hand_over_untested {
+            text += ". No request met a hand-over, so none was tested";
+        }
+        text + "."
+    }
+}
