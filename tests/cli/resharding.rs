@@ -394,3 +394,91 @@ fn a_step_that_waits_for_a_resharding_is_described_as_such() {
         .stdout;
     assert!(answer.contains("once the resharding has ended"), "{answer}");
 }
+
+/// Returns the reason why the last step of three shards with these further fields was rejected.
+fn refusal(version: &str, nodes: &str, fields: &str) -> Option<String> {
+    let report = report(&lab(&format!(
+        "name: refused\nversion: '{version}'\ncluster: {{keys_per_tag: 100}}\n\
+         nodes: [{{name: a}}, {nodes}]\n\
+         clients: [{{name: app, library: jedis-cluster, workload: {{keys: 5, mix: {{set: 1}}}}}}]\n\
+         phases: {{faults_until: 2s, load_until: 2s}}\n{fields}"
+    )));
+    let last = report["steps"].as_array().unwrap().last().unwrap();
+    last["reason"].as_str().map(str::to_owned)
+}
+
+#[test]
+fn a_target_refuses_the_keys_of_a_newer_or_foreign_rdb_version() {
+    for (source, target, is_refused) in [
+        ("9.1", "8.1", true),
+        ("redis-7.4", "9.1", true),
+        ("8.1", "9.1", false),
+        ("8.1", "8.0", false),
+    ] {
+        let reason = refusal(
+            source,
+            &format!("{{name: b, version: '{target}'}}, {{name: c}}"),
+            "timeline: [{at: 1s, do: {reshard: {from: c, to: b, slots: ['13907']}}}]",
+        );
+        assert_eq!(
+            reason.is_some(),
+            is_refused,
+            "{source} to {target}: {reason:?}"
+        );
+        if let Some(reason) = reason {
+            assert_has(&reason, &["DUMP payload version or checksum are wrong"]);
+        }
+    }
+}
+
+#[test]
+fn an_older_replica_of_the_target_misses_the_moved_keys() {
+    let steps = "
+timeline:
+  - {at: 1s, do: {reshard: {from: c, to: b, slots: ['13907']}}}
+  - {at: 1010ms, do: {command: {node: b2, run: [CLUSTER FAILOVER]}}}
+phases: {faults_until: 2s, load_until: 2s}
+";
+    let cluster = CLUSTER.replace("{name: b2,", "{name: b2, version: '8.1',");
+    let report = report(&lab(&format!("{cluster}{steps}")));
+    assert!(report["findings_total"]["lost-write"].is_u64(), "{report}");
+}
+
+#[test]
+fn setslot_refuses_an_unknown_node_and_from_9_1_on_the_node_itself() {
+    for (version, subcommand, expected) in [
+        ("8.0", "MIGRATING d", Some("I don't know about node")),
+        ("8.0", "NODE d", Some("Unknown node")),
+        ("9.1", "MIGRATING c", Some("Target node is myself")),
+        ("9.1", "NODE c", None),
+        ("9.0", "MIGRATING c", None),
+    ] {
+        let command = format!("{{node: c, run: [CLUSTER SETSLOT 13907 {subcommand}]}}");
+        let reason = refusal(
+            version,
+            "{name: b}, {name: c}, {name: d, alone: true}",
+            &format!("timeline: [{{at: 1s, do: {{command: {command}}}}}]"),
+        );
+        match expected {
+            Some(error) => assert_has(&reason.expect(subcommand), &[error]),
+            None => assert_eq!(reason, None),
+        }
+    }
+}
+
+#[test]
+fn both_ends_of_an_atomic_migration_refuse_setslot() {
+    for (node, error) in [
+        ("c", "Slot export in progress"),
+        ("b", "Slot import in progress"),
+    ] {
+        let fields = format!(
+            "network: {{paths: [{{from: c, to: b, latency: 200ms}}]}}
+timeline:
+  - {{at: 1s, do: {{command: {{node: c, run: [CLUSTER MIGRATESLOTS SLOTSRANGE 13907 13907 NODE b]}}}}}}
+  - {{at: 1.7s, do: {{command: {{node: {node}, run: [CLUSTER SETSLOT 0 STABLE]}}}}}}"
+        );
+        let reason = refusal("9.1", "{name: b}, {name: c}", &fields);
+        assert_has(&reason.expect(node), &[error]);
+    }
+}

@@ -1,13 +1,15 @@
 """Tests that the model and a real server agree on the outcome of generated reshardings.
 
-    python3 tests/harm/check_reshardings.py REBOUND SERVER 9.1 --scenarios 300
+    python3 tests/harm/check_reshardings.py REBOUND SERVER 9.1 --older OLDER_SERVER 8.1 --scenarios 300
 
 Each scenario moves a few used slots, to an established primary or to a new one, while a node
-crashes, fails over or stalls, or a replica is slow. An outcome says whether clients bounce, whether
-writes are lost, and which slots stay open. The two sides time their events differently, so a
-difference is run again with further seeds. It is put down to timing unless one side has some part of
-an outcome significantly more often. The script prints each remaining difference, and exits with 1
-unless the difference is known.
+crashes, fails over or stalls, or a replica is slow. In every fourth one, a shard has an older version,
+the target has just joined, an atomic migration is running, or a node is named as its own partner.
+
+An outcome says whether clients bounce, whether writes are lost, which slots stay open, and which
+commands the servers refuse. The two sides time their events differently, so a difference is run again
+with further seeds. It is put down to timing unless one side has some part of an outcome significantly
+more often. The script prints each remaining difference, and exits with 1 unless that is known.
 """
 
 import argparse
@@ -28,9 +30,28 @@ KEYS = 60
 # The times of a run, in milliseconds.
 START, INSPECTION, END = 1000, 9000, 9500
 FAULTS = ["none", "crash", "restart", "failover", "pause", "slow replica", "frozen replica"]
+COMPLICATIONS = [
+    "older target",
+    "new target",
+    "export",
+    "own partner",
+    "older source",
+    "import",
+    "unknown source",
+    "unknown owner",
+]
+# The errors that are a part of an outcome.
+REFUSALS = [
+    "DUMP payload version",
+    "Unknown node",
+    "I don't know about node",
+    "Slot export in progress",
+    "Slot import in progress",
+    "Target node is myself",
+]
 # Every part of an outcome must occur, or the comparison has decided nothing about it.
-PARTS = ["bounce", "lost writes", "open slot"]
-MIN_SCENARIOS_FOR_ALL_PARTS = 30
+PARTS = ["bounce", "lost writes", "open slot", *REFUSALS]
+MIN_SCENARIOS_FOR_ALL_PARTS = 60
 # The scenarios that differ on Valkey 9.1.0, by number.
 KNOWN = {
     56: "a real snapshot has the open slots, so the old source keeps one after its full resync",
@@ -65,7 +86,42 @@ def add_fault(scenario: Json, fault: str, node: str, at: int, rng: random.Random
         timeline.append(step(at, "pause", {"node": replica, "lasts": rng.choice(["500ms", "2600ms"])}))
 
 
-def generate(number: int) -> Json:
+def add_complication(scenario: Json, complication: str, older: str, rng: random.Random) -> None:
+    """Adds a reason for which a server may refuse a command of the resharding."""
+    timeline = scenario["timeline"]
+    target = timeline[0]["do"]["reshard"]["to"]
+
+    def run(at: int, node: str, command: str) -> None:
+        timeline.append(step(at, "command", {"node": node, "run": [command]}))
+
+    if complication in ("older source", "older target"):
+        primary = "a" if complication == "older source" else target
+        for node in scenario["nodes"]:
+            if primary in (node["name"], node.get("replica_of")):
+                node["version"] = older
+    elif complication in ("new target", "unknown source", "unknown owner"):
+        # With the default timeout, gossip takes seconds to tell every node of the new one.
+        del scenario["config"]["cluster-node-timeout"]
+        scenario["nodes"].append({"name": "e", "alone": True})
+        meeting = START - rng.choice([250, 400])
+        run(meeting, "e", "CLUSTER MEET a 6379")
+        if complication == "new target":
+            timeline[0]["do"]["reshard"]["to"] = "e"
+        else:
+            state = "IMPORTING" if complication == "unknown source" else "NODE"
+            run(meeting + 1, "c", f"CLUSTER SETSLOT 0 {state} e")
+    elif complication in ("export", "import"):
+        # The target learns of the migration after three latencies, and the resharding begins soon after.
+        source, to, slot = ("a", "c", OWNERS["a"][-1]) if complication == "export" else ("c", target, OWNERS["c"][-1])
+        latency = rng.choice([150, 250])
+        scenario["network"] = {"paths": [{"from": source, "to": to, "latency": f"{latency}ms"}]}
+        run(START - latency * 7 // 2, source, f"CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {to}")
+    else:
+        node, state = rng.choice([("a", "MIGRATING"), ("c", "IMPORTING")])
+        run(START - 100, node, f"CLUSTER SETSLOT 0 {state} {node}")
+
+
+def generate(number: int, older: str) -> Json:
     """Returns the scenario with this number. Its last step only reports the open slots."""
     rng = random.Random(number)
     target = rng.choice(["b", "b", "d"])
@@ -95,7 +151,10 @@ def generate(number: int) -> Json:
 
     # A slot takes about nine commands. The fault falls between two of them.
     at = START + rng.randrange(9 * len(slots)) * delay + delay * 2 // 3
-    add_fault(scenario, rng.choice(FAULTS), rng.choice(["a", target]), at, rng)
+    if number % 4 == 3:
+        add_complication(scenario, COMPLICATIONS[number // 4 % len(COMPLICATIONS)], older, rng)
+    else:
+        add_fault(scenario, rng.choice(FAULTS), rng.choice(["a", target]), at, rng)
     # The step refuses to begin, because of any open slots or else because `c` lacks this one.
     scenario["timeline"].append(step(INSPECTION, "reshard", {"from": "c", "to": "a", "slots": ["0"]}))
     return scenario
@@ -107,7 +166,10 @@ def outcome(run: Run) -> set[str]:
     findings = report["findings_total"]
     parts = {part for check, part in [("bounce", "bounce"), ("lost-write", "lost writes")] if findings.get(check)}
 
-    reason = report["steps"][-1].get("reason", "")
+    reasons = [item.get("reason", "") for item in report["steps"]]
+    parts |= {refusal for refusal in REFUSALS if any(refusal in reason for reason in reasons)}
+
+    reason = reasons[-1]
     if "did not begin" not in reason:
         raise RuntimeError(f"the last step did not inspect the cluster: {run.command('run')}")
     if listed := re.search(r"left slots? ([\d, ]+) open", reason):
@@ -141,6 +203,9 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("binary", help="the rebound binary")
     parser.add_argument("server", help="the server binary")
     parser.add_argument("version", help="the server's version in the model")
+    parser.add_argument(
+        "--older", nargs=2, required=True, metavar=("SERVER", "VERSION"), help="a server of an older RDB version"
+    )
     parser.add_argument("--scenarios", type=int, default=30, help="the number to compare")
     parser.add_argument("--first", type=int, default=0, help="the number of the first scenario")
     parser.add_argument("--keep", type=Path, default=Path("target/reshardings"), help="the folder for scenario files")
@@ -152,12 +217,15 @@ def main() -> int:
     arguments.keep.mkdir(parents=True, exist_ok=True)
     seen: Counter[str] = Counter()
     timing = known = different = 0
+    older_server, older_version = arguments.older
 
     for number in range(arguments.first, arguments.first + arguments.scenarios):
         path = arguments.keep / f"resharding-{number}.json"
         options = ("--no-advice", "--version", arguments.version)
-        model = Run(arguments.binary, path, generate(number), seed=0, options=options)
-        real = replace(model, options=("--no-advice", "--server", arguments.server))
+        model = Run(arguments.binary, path, generate(number, older_version), seed=0, options=options)
+        older_nodes = [node["name"] for node in model.scenario["nodes"] if "version" in node]
+        servers = [arguments.server, *(f"{name}={older_server}" for name in older_nodes)]
+        real = replace(model, options=("--no-advice", *(f"--server={server}" for server in servers)))
         model.save()
 
         of_model, of_real = outcome(model), outcome(real)

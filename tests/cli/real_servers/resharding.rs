@@ -77,6 +77,26 @@ fn the_step_sends_the_commands_of_valkey_cli() {
     assert!(findings(&workspace.json("run step.yaml", &server)).is_empty());
 }
 
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn valkey_cli_9_crashes_when_it_reshards_older_servers() {
+    let workspace = Workspace::new();
+    workspace.write("tool.yaml", &format!("{CLUSTER}{BY_PROGRAM}"));
+    let check = r#"valkey-cli -h "${c%:*}" -p "${c#*:}" cluster nodes"#;
+    workspace.write("tool.sh", &format!("exec 2>&1{TOOL}{check}"));
+
+    let tools = server("9.1.0").parent().unwrap().display().to_string();
+    let output = workspace
+        .command("replay tool.yaml --all --kind log", &server("8.1.1"))
+        .env("PATH", format!("{tools}:/usr/bin:/bin"))
+        .args(["--program", "operator=sh tool.sh"])
+        .output()
+        .unwrap();
+    let story = String::from_utf8(output.stdout).unwrap();
+    assert!(story.contains("getDatabases: Assertion"), "{story}");
+    assert!(story.contains("[13906->-"), "{story}");
+}
+
 /// No client has written to the new node, whose only snapshot is older than the keys.
 const NEW_NODE_RESTARTS: &str = r#"
 name: new-node-restarts

@@ -7,8 +7,8 @@ use crate::real::reshard::{
 use crate::world::{ActiveRun, Scheduler};
 use rebound_engine::Time;
 use rebound_server::valkey::{
-    ClusterInfo, Command, ConnSlot, Input, KeyList, Message, MigrateArguments, NodeId, Reply,
-    Request, RequestTag, SetSlot, SlotRange,
+    ClusterInfo, Command, ConnSlot, ErrorKind, Input, KeyList, Message, MigrateArguments, NodeId,
+    Reply, Request, RequestTag, SetSlot, SlotRange,
 };
 
 impl ActiveRun<'_> {
@@ -164,7 +164,14 @@ impl ActiveRun<'_> {
         sched: &mut Scheduler,
     ) -> ReshardReply {
         if matches!(reply, Reply::Error(_) | Reply::Redirect(_)) {
-            ReshardReply::Error(self.error_text(node, request.kind(), reply))
+            let mut text = self.error_text(node, request.kind(), reply);
+            if let Reply::Error(ErrorKind::UnknownNode | ErrorKind::SetSlotUnknownPartner) = reply
+                && let ReshardRequest::SetSlot(_, subcommand) = request
+                && let Some(stranger) = subcommand.node()
+            {
+                text = format!("{text} {}", self.state.plan.node_name(stranger));
+            }
+            ReshardReply::Error(text)
         } else if let Reply::Elements(keys) = reply {
             self.resharding(id).listed_keys = Some(KeyList::listed(keys));
             ReshardReply::Count(keys.count.into())

@@ -181,7 +181,9 @@ impl Server {
         for &key in &transfer.keys {
             let restore = Message::internal_request(Command::RestoreAsking {
                 key,
-                dump: turn.snapshots.store_dump(self.data.dump(key)),
+                dump: turn
+                    .snapshots
+                    .store_dump(self.data.dump(key), turn.version.base),
                 replace: transfer.arguments.replace,
             });
             turn.effects.push(Effect::LinkSend(transfer.link, restore));
@@ -329,7 +331,7 @@ impl Server {
         self.unblock(transfer.client, transfer.tag, reply, turn);
     }
 
-    /// `RESTORE-ASKING`. Its one error of its own, `-BUSYKEY`, is [`ErrorKind::Other`].
+    /// `RESTORE-ASKING`. Its error `-BUSYKEY` is [`ErrorKind::Other`].
     #[cold]
     pub(super) fn restore_command(
         &mut self,
@@ -341,7 +343,9 @@ impl Server {
         if !replace && self.read(key, turn) != StoredValue::Absent {
             return Reply::Error(ErrorKind::Other);
         }
-        self.restore_key(key, dump, turn);
+        if !self.restore_key(key, dump, turn) {
+            return Reply::Error(ErrorKind::RestoreVersion);
+        }
         self.propagate(ReplOp::Restore(key, dump));
 
         // `dbAdd` serves the clients that have followed `-ASK` and wait for the key.
@@ -351,9 +355,19 @@ impl Server {
         Reply::Ok
     }
 
-    /// Stores a key that `MIGRATE` has sent to this node or to its primary.
-    pub(super) fn restore_key(&mut self, key: u32, dump: KeyDumpId, turn: &EventLoopTurn<'_>) {
-        self.data.restore(key, turn.snapshots.dump(dump));
+    /// Stores a key that `MIGRATE` has sent to this node or to its primary, and returns whether its
+    /// RDB version was accepted. A replica that refuses it only logs the error, and lacks the key.
+    pub(super) fn restore_key(
+        &mut self,
+        key: u32,
+        dump: KeyDumpId,
+        turn: &EventLoopTurn<'_>,
+    ) -> bool {
+        let Some(payload) = turn.snapshots.load_dump(dump, turn.version.base) else {
+            return false;
+        };
+        self.data.restore(key, payload);
         self.touch_watched(ReplOp::Restore(key, dump));
+        true
     }
 }

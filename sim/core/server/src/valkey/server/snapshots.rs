@@ -10,7 +10,8 @@ pub struct RdbSnapshotStore {
     datasets: Vec<Dataset>,
     /// The RDB version of each snapshot in use.
     rdb_versions: Vec<u8>,
-    dumps: Vec<KeyDump>,
+    /// Each key in transit, with the RDB version of its source.
+    dumps: Vec<(KeyDump, u8)>,
     /// The size of the snapshots and dumps in use, in bytes.
     memory: u64,
 }
@@ -48,14 +49,17 @@ impl RdbSnapshotStore {
         &self.datasets[id.index()]
     }
 
-    pub(super) fn store_dump(&mut self, dump: KeyDump) -> KeyDumpId {
+    pub(super) fn store_dump(&mut self, dump: KeyDump, by: Base) -> KeyDumpId {
         self.memory += dump.memory();
-        self.dumps.push(dump);
+        self.dumps.push((dump, by.rdb_version()));
         KeyDumpId(self.dumps.len() as u32 - 1)
     }
 
-    pub(super) fn dump(&self, id: KeyDumpId) -> &KeyDump {
-        &self.dumps[id.0 as usize]
+    /// Returns a key, unless a server of version `by` refuses its RDB version (`verifyDumpPayload`,
+    /// 9.1.2, cluster.c:172).
+    pub(super) fn load_dump(&self, id: KeyDumpId, by: Base) -> Option<&KeyDump> {
+        let (dump, rdb_version) = &self.dumps[id.0 as usize];
+        by.loads_rdb_version(*rdb_version).then_some(dump)
     }
 
     pub(super) fn rdb_version(&self, id: SnapshotId) -> u8 {

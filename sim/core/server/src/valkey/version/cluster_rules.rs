@@ -212,6 +212,9 @@ pub struct ClusterRules {
     /// SETSLOT`, so a write pause postpones it (commands/cluster-setslot.json), and slot claims
     /// update those states (`clusterUpdateSlotsConfigWith`, 8.0.1, cluster_legacy.c:2443).
     pub replicates_setslot: bool,
+    /// `CLUSTER SETSLOT` refuses the node itself as the other end of a migration
+    /// (`clusterParseSetSlotCommand`, 9.1.2, cluster_legacy.c:7699; 9.0.3 lacks it).
+    pub setslot_refuses_myself: bool,
     /// A node saves `nodes.conf` when it joins another shard. Versions before 7.2 have no shard IDs
     /// (`updateShardId`, 7.2.7, cluster.c:960).
     pub saves_new_shard: bool,
@@ -282,6 +285,7 @@ impl ClusterRules {
         unsubscribes_on_leaving_shard: false,
         empty_shards_fail_over: false,
         replicates_setslot: false,
+        setslot_refuses_myself: false,
         sub_replica_waits_for_claim: true,
         successor_by_shard: false,
         keeps_keys_of_last_slots: false,
@@ -364,6 +368,7 @@ impl ClusterRules {
         empty_primaries_report: false,
         sole_primary_marks_fail: true,
         replicates_setslot: true,
+        setslot_refuses_myself: false,
         saves_new_shard: true,
         sub_replica_waits_for_claim: false,
         successor_by_shard: true,
@@ -440,6 +445,7 @@ impl ClusterRules {
         gossip_choice: GossipSelectionRule::InARow,
         stale_packets: StalePacketRule::DroppedByEither,
         script_slots_first: true,
+        setslot_refuses_myself: true,
         ..ClusterRules::V9_0
     };
 

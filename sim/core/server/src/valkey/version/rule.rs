@@ -109,6 +109,7 @@ rules! {
     cluster.empty_primaries_report;
     cluster.sole_primary_marks_fail;
     cluster.replicates_setslot;
+    cluster.setslot_refuses_myself;
     cluster.saves_new_shard;
     cluster.sub_replica_waits_for_claim;
     cluster.successor_by_shard;

@@ -5,6 +5,7 @@
 //! acknowledged it. After 2 s it replies `-NOREPLICAS` and does not apply it, although a slow replica
 //! still will. The model lacks the option `TIMEOUT`.
 
+use super::migrateslots::MigrationJob;
 use super::ping::PongRecipients;
 use super::slot_table::set_partner;
 use super::{Cluster, ClusterToServerAction};
@@ -33,7 +34,7 @@ impl Server {
     ) -> Option<Reply> {
         let is_replicated =
             std::mem::take(&mut self.clients[client.0 as usize].is_setslot_replicated);
-        if let Err(error) = self.check_setslot(slot, subcommand) {
+        if let Err(error) = self.check_setslot(slot, subcommand, turn) {
             return Some(Reply::Error(error));
         }
 
@@ -63,7 +64,7 @@ impl Server {
         subcommand: SetSlot,
         turn: &mut EventLoopTurn<'_>,
     ) -> Reply {
-        if let Err(error) = self.check_setslot(slot, subcommand) {
+        if let Err(error) = self.check_setslot(slot, subcommand, turn) {
             return Reply::Error(error);
         }
         if self.count_setslot_replicas(turn) > 0 {
@@ -86,9 +87,14 @@ impl Server {
         u8::try_from(count).unwrap_or(u8::MAX)
     }
 
-    fn check_setslot(&self, slot: HashSlot, subcommand: SetSlot) -> Result<(), ErrorKind> {
+    fn check_setslot(
+        &self,
+        slot: HashSlot,
+        subcommand: SetSlot,
+        turn: &EventLoopTurn<'_>,
+    ) -> Result<(), ErrorKind> {
         let cluster = self.cluster.as_ref().ok_or(ErrorKind::ClusterDisabled)?;
-        cluster.check_setslot(slot, subcommand, self.holds_keys_of(slot))
+        cluster.check_setslot(slot, subcommand, self.holds_keys_of(slot), turn)
     }
 
     fn apply_setslot(&mut self, slot: HashSlot, subcommand: SetSlot, turn: &mut EventLoopTurn<'_>) {
@@ -112,7 +118,7 @@ impl Server {
         let holds_keys = self.holds_keys_of(slot);
         self.with_cluster(turn, |cluster, turn| {
             let is_known_primary = |node| cluster.knows(node) && cluster.node(node).is_primary();
-            if named_node(subcommand).is_none_or(is_known_primary) {
+            if subcommand.node().is_none_or(is_known_primary) {
                 cluster.apply_setslot(slot, subcommand, holds_keys, turn);
             }
         });
@@ -125,23 +131,39 @@ impl Server {
 }
 
 impl Cluster {
-    /// `clusterParseSetSlotCommand`, for the command of a client.
+    /// `clusterParseSetSlotCommand` (8.0.1, cluster_legacy.c:6215; 9.1.2, line 7674 for atomic
+    /// migrations), for the command of a client.
     fn check_setslot(
         &self,
         slot: HashSlot,
         subcommand: SetSlot,
         holds_keys: bool,
+        turn: &EventLoopTurn<'_>,
     ) -> Result<(), ErrorKind> {
         if !self.myself().is_primary() {
             return Err(ErrorKind::SetSlotOnReplica);
         }
+        if self.jobs.iter().any(MigrationJob::is_import) {
+            return Err(ErrorKind::SetSlotDuringImport);
+        }
+        if !self.jobs.is_empty() {
+            return Err(ErrorKind::SetSlotDuringExport);
+        }
 
         let is_owner = self.owners.owner_of(slot) == Some(self.me);
-        let names_replica =
-            named_node(subcommand).is_some_and(|node| !self.node(node).is_primary());
+        let named = subcommand.node();
+        let names_stranger = named.is_some_and(|node| !self.knows(node));
+        let names_replica = named.is_some_and(|node| !self.node(node).is_primary());
         match subcommand {
             SetSlot::Migrating(_) if !is_owner => Err(ErrorKind::SetSlotNotOwner),
             SetSlot::Importing(_) if is_owner => Err(ErrorKind::SetSlotOwner),
+            SetSlot::Node(_) if names_stranger => Err(ErrorKind::UnknownNode),
+            _ if names_stranger => Err(ErrorKind::SetSlotUnknownPartner),
+            SetSlot::Migrating(node) | SetSlot::Importing(node)
+                if node == self.me && turn.version.cluster.setslot_refuses_myself =>
+            {
+                Err(ErrorKind::SetSlotMyself)
+            }
             _ if names_replica => Err(ErrorKind::SetSlotTargetNotPrimary),
             SetSlot::Node(node) if is_owner && node != self.me && holds_keys => {
                 Err(ErrorKind::SetSlotHoldsKeys)
@@ -205,13 +227,5 @@ impl Cluster {
                 self.broadcast_pong(PongRecipients::All, turn);
             }
         }
-    }
-}
-
-/// Returns the node that a subcommand names.
-const fn named_node(subcommand: SetSlot) -> Option<NodeId> {
-    match subcommand {
-        SetSlot::Migrating(node) | SetSlot::Importing(node) | SetSlot::Node(node) => Some(node),
-        SetSlot::Stable => None,
     }
 }

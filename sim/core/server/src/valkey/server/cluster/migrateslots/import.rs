@@ -79,9 +79,8 @@ impl Server {
             return Reply::Error(ErrorKind::ClusterDisabled);
         };
 
-        let is_overlapping_import = |job: &MigrationJob| {
-            matches!(job.end, MigrationJobSide::Import(_)) && job.slots.overlaps(slots)
-        };
+        let is_overlapping_import =
+            |job: &MigrationJob| job.is_import() && job.slots.overlaps(slots);
         if let Some(error) = cluster.refuses_migration() {
             return Reply::Error(error);
         }
@@ -155,7 +154,8 @@ impl Server {
         }
 
         if let ReplOp::Restore(key, dump) = op {
-            return self.restore_key(key, dump, turn);
+            self.restore_key(key, dump, turn);
+            return;
         }
 
         // A type mismatch is an application error, and leaves the key unchanged.

@@ -290,6 +290,10 @@ impl Server {
 }
 
 impl MigrationJob {
+    pub(super) fn is_import(&self) -> bool {
+        matches!(self.end, MigrationJobSide::Import(_))
+    }
+
     fn is_granted(&self) -> bool {
         matches!(&self.end, MigrationJobSide::Export(export) if export.is_granted())
     }
