@@ -3,6 +3,7 @@
 mod adverse;
 mod bouncing;
 mod holdout;
+mod waits;
 
 use serde_json::{Value, json};
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use itertools::Itertools;
 use rebound_diagnosis::words::join_with_and;
+use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Base, Behaviour, Remedy as ProposedRule};
 use rebound_trial::features::oldest_version;
@@ -15,6 +16,13 @@ use crate::release::{describe_upgrade, later_releases, upgrade_label, version_op
 use crate::remedy::{Edit, Property, Remedy, Situation};
 use crate::report::SuggestedScenarioChange;
 use crate::setting_edit::{SettingEdit, override_texts};
+
+/// The lengths that a search tries for a wait, in milliseconds.
+const WAITS_MS: [u64; 8] = [500, 1_000, 2_000, 3_000, 5_000, 10_000, 30_000, 60_000];
+
+/// The least time for which clients must keep sending after a delayed step, so that a run can show
+/// its harm.
+const LOAD_AFTER_WAIT: Duration = Duration::millis(500);
 
 /// The reason why a change is tried.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,6 +46,8 @@ pub struct Change {
     settings: Vec<SettingEdit>,
     /// The release, or the proposal, that takes the place of the run's version.
     version: Option<&'static Behaviour>,
+    /// The length of an [`Edit::Wait`].
+    pub(crate) wait: Option<Duration>,
     /// The names of the groups of clients that `sentence` is about. Empty if it has its own subject.
     clients: Vec<String>,
     sentence: String,
@@ -49,10 +59,11 @@ pub struct Change {
 
 /// The identity of a change. The diagnoses of two runs can propose one change for different reasons.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct ChangeId {
+pub struct ChangeId {
     /// The name of its version, or else that of its remedy.
     name: &'static str,
     settings: Vec<SettingEdit>,
+    wait: Option<Duration>,
 }
 
 impl PartialEq for Change {
@@ -86,8 +97,8 @@ impl Situation<'_> {
         changes
     }
 
-    /// Returns the changes that apply `remedy`: one for each library if it is the recipes, and none if
-    /// the scenario has no use for it.
+    /// Returns the changes that apply `remedy`: one for each library if it is the recipes, one for
+    /// each length if it is a wait, and none if the scenario has no use for it.
     pub fn fit(&self, remedy: &'static Remedy) -> Vec<Change> {
         if !(remedy.applies)(self) {
             return Vec::new();
@@ -97,6 +108,7 @@ impl Situation<'_> {
             Edit::Settings(_) | Edit::Timeline { .. } | Edit::Topology { .. } => {
                 self.fit_to_servers(remedy)
             }
+            Edit::Wait { label, .. } => return self.fit_waits(remedy, label),
             Edit::Upgrade(has_fix) => self
                 .first_release_with(has_fix)
                 .map(|release| self.upgrade(remedy, release)),
@@ -124,6 +136,7 @@ impl Situation<'_> {
             label,
             settings: Vec::new(),
             version: None,
+            wait: None,
             clients: Vec::new(),
             sentence: remedy.sentence.of(self.plan),
             costs: vec![remedy.price.to_owned()],
@@ -157,6 +170,27 @@ impl Situation<'_> {
             change.sentence = format!("{purpose}: set {}.", remedy.phrase(plan));
         }
         Some(change)
+    }
+
+    /// Returns the waits for which the scenario's phases have room, the shortest first.
+    fn fit_waits(&self, remedy: &'static Remedy, label: &str) -> Vec<Change> {
+        let mut changes = Vec::new();
+        for wait in WAITS_MS.map(Duration::millis) {
+            let mut change = self.change(remedy, format!("a wait of {wait} {label}"));
+            change.wait = Some(wait);
+            change.sentence = format!("Wait {wait} longer {label}. {}", change.sentence);
+
+            let patch = change.patch(self.plan);
+            let has_room = |changed: Plan| {
+                let mut times = changed.estimated_step_times().into_iter();
+                times.all(|at| at + LOAD_AFTER_WAIT <= changed.limits.load_until)
+            };
+            if !patch.edits_file() || !patch.apply(self.plan).is_some_and(has_room) {
+                break;
+            }
+            changes.push(change);
+        }
+        changes
     }
 
     /// Returns the nearest later release that has a fix, unless all nodes have that.
@@ -302,12 +336,13 @@ fn name_clients(groups: &[String]) -> String {
 }
 
 impl Change {
-    pub(crate) fn id(&self) -> ChangeId {
+    pub fn id(&self) -> ChangeId {
         ChangeId {
             name: self
                 .version
                 .map_or(self.remedy.name, |version| version.name),
             settings: self.settings.clone(),
+            wait: self.wait,
         }
     }
 
@@ -315,7 +350,7 @@ impl Change {
     /// a change that takes less work comes before another with the same basis.
     pub(crate) fn rank(&self) -> impl Ord + use<> {
         let work = match self.remedy.edit {
-            Edit::Timeline { .. } => 0,
+            Edit::Timeline { .. } | Edit::Wait { .. } => 0,
             Edit::Settings(_) | Edit::Topology { .. } => 1,
             Edit::Upgrade(_) => 2,
             Edit::Clients { .. } | Edit::Recipe | Edit::Proposal(_) | Edit::InWords => 3,
@@ -337,10 +372,12 @@ impl Change {
     }
 
     fn patch(&self, plan: &Plan) -> ScenarioPatch {
-        ScenarioPatch {
-            settings: self.settings.clone(),
-            ..self.remedy.patch(plan)
+        let mut patch = self.remedy.patch(plan);
+        patch.settings.clone_from(&self.settings);
+        if let (Edit::Wait { edits, .. }, Some(wait)) = (self.remedy.edit, self.wait) {
+            patch.timeline = edits(plan, wait);
         }
+        patch
     }
 
     /// Returns its values of `--set`.
@@ -358,7 +395,7 @@ impl Change {
 
     /// Returns whether an edit of `plan` shows it.
     pub(crate) fn is_simulated(&self, plan: &Plan) -> bool {
-        self.version.is_some() || !self.settings.is_empty() || self.remedy.patch(plan).edits_file()
+        self.version.is_some() || !self.settings.is_empty() || self.patch(plan).edits_file()
     }
 
     /// Returns whether only a ranking of all changes may offer it. A risk by degree is worth taking if

@@ -1,5 +1,6 @@
 //! The edits with which a scenario simulates a change.
 
+use rebound_sim::scenario::steps::{self, StepSpec};
 use rebound_sim::scenario::{Plan, ScenarioOverride, validate_document};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -15,6 +16,13 @@ pub struct TimelineStepEdit {
     pub index: usize,
     /// The steps that replace it, as a scenario file writes them.
     pub steps: Vec<Value>,
+}
+
+impl TimelineStepEdit {
+    pub(crate) fn new(index: usize, new: &[StepSpec]) -> TimelineStepEdit {
+        let steps = steps::write(new).as_array().cloned().unwrap_or_default();
+        TimelineStepEdit { index, steps }
+    }
 }
 
 /// A new value for a field of a node, which `--set` does not reach.

@@ -1,5 +1,6 @@
 //! The experiment that tests changes to one scenario, seed by seed.
 
+use rebound_engine::Duration;
 use rebound_trial::features::oldest_version;
 
 use super::diagnosis::DiagnosedRun;
@@ -20,9 +21,9 @@ const MAX_SEEDS: u64 = 300;
 /// A confirmation ends once this many seeds have had the harm.
 const AMPLE_SEEDS: usize = 12;
 
-/// The same for a change with which more commands fail. A server that refuses commands may go on
-/// refusing them in a few seeds, and twelve miss one such seed in five too often.
-const AMPLE_SEEDS_WITH_ERRORS: usize = 36;
+/// The same for a change that can fail in a few seeds, which twelve miss too often. A server that
+/// refuses commands may go on refusing them, and a wait may be slightly too short.
+const AMPLE_SEEDS_IF_FRAGILE: usize = 36;
 
 /// The most seeds of a screening.
 const MAX_SCREENING_SEEDS: usize = 4;
@@ -147,33 +148,53 @@ impl<'a, 'x, X: RunExecutor> ScenarioExperiment<'a, 'x, X> {
         let upgrades: Vec<Change> = later_releases(oldest_version(&case.plan, case.version))
             .map(|release| situation.upgrade(&LATER_RELEASE, release))
             .collect();
+        self.smallest_helpful(upgrades)
+    }
 
-        let Some(newest) = upgrades.last() else {
+    /// Returns the first of some ever larger changes that helps as much as the last, if that helps
+    /// at all.
+    fn smallest_helpful(&mut self, changes: Vec<Change>) -> Result<Option<Change>, X::Error> {
+        let Some(largest) = changes.last() else {
             return Ok(None);
         };
-        let best = self.screen(std::slice::from_ref(newest))?;
+        let best = self.screen(std::slice::from_ref(largest))?;
         let Some(best) = best.filter(|best| best.is_accepted()) else {
             return Ok(None);
         };
 
-        for upgrade in upgrades {
-            let assessment = self.screen(std::slice::from_ref(&upgrade))?;
+        for change in changes {
+            let assessment = self.screen(std::slice::from_ref(&change))?;
             if assessment.is_some_and(|assessment| !best.beats(assessment)) {
-                return Ok(Some(upgrade));
+                return Ok(Some(change));
             }
         }
         Ok(None)
     }
 
+    /// Returns the longest wait after which a confirmation has seen the harm. The screening seeds may
+    /// lack that run, because a wait can move the harm to a seed that did not have it.
+    fn longest_failed_wait(&self) -> Option<Duration> {
+        let mut longest = None;
+        for (set, pairs) in &self.confirmed {
+            if let [change] = set.changes()
+                && pairs.0.iter().any(|pair| pair.after.has(self.harm))
+            {
+                longest = longest.max(change.wait);
+            }
+        }
+        longest
+    }
+
     /// Returns whether a confirmation can end with `pairs`. While the budget is ample it goes on
     /// after a significant gain, because further seeds may show that the gain is only partial.
-    fn is_settled(&self, pairs: &PairedRuns, initial_budget: u64) -> bool {
+    fn is_settled(&self, changes: &[Change], pairs: &PairedRuns, initial_budget: u64) -> bool {
         let harmed = pairs.0.iter();
         let harmed = harmed.filter(|pair| pair.before.has(self.harm));
         let is_budget_ample = self.reruns.remaining() > initial_budget / 4 * 3;
 
-        let ample_seeds = if pairs.adds_errors() {
-            AMPLE_SEEDS_WITH_ERRORS
+        let has_wait = changes.iter().any(|change| change.wait.is_some());
+        let ample_seeds = if has_wait || pairs.adds_errors() {
+            AMPLE_SEEDS_IF_FRAGILE
         } else {
             AMPLE_SEEDS
         };
@@ -199,6 +220,11 @@ impl<X: RunExecutor> ChangeExperiment for ScenarioExperiment<'_, '_, X> {
                 }
             }
         }
+
+        let mut waits: Vec<Change> = all.extract_if(.., |change| change.wait.is_some()).collect();
+        let too_short = self.longest_failed_wait();
+        waits.retain(|change| change.wait > too_short);
+        all.extend(self.smallest_helpful(waits)?);
 
         // A real binary cannot be upgraded.
         if self.reruns.case.version.binaries().is_some() {
@@ -288,7 +314,7 @@ impl<X: RunExecutor> ChangeExperiment for ScenarioExperiment<'_, '_, X> {
                 counterexample.get_or_insert(seed);
             }
             fresh.0.push(pair);
-            if self.is_settled(&fresh, initial_budget) {
+            if self.is_settled(changes, &fresh, initial_budget) {
                 break;
             }
         }

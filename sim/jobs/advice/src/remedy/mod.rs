@@ -5,6 +5,7 @@ mod runbook;
 use std::fmt;
 
 use itertools::Itertools;
+use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Behaviour, Remedy as ProposedRule};
 
@@ -69,6 +70,11 @@ pub(crate) enum Edit {
     Timeline {
         label: &'static str,
         edits: fn(&Plan) -> Vec<TimelineStepEdit>,
+    },
+    /// A wait in the operator's commands. Reruns find its length, which `edits` gets.
+    Wait {
+        label: &'static str,
+        edits: fn(&Plan, Duration) -> Vec<TimelineStepEdit>,
     },
     /// A change to the processes or their platform. The patch is empty if only a newly generated
     /// scenario can have the change.
@@ -211,7 +217,8 @@ impl Remedy {
                 ..ScenarioPatch::default()
             },
             Edit::Topology { patch, .. } => patch(plan),
-            Edit::Upgrade(_)
+            Edit::Wait { .. }
+            | Edit::Upgrade(_)
             | Edit::Clients { .. }
             | Edit::Recipe
             | Edit::Proposal(_)

@@ -13,7 +13,7 @@ use crate::steps::{
     lacks_volume,
 };
 use crate::symptom::Symptom::{self, *};
-use crate::timeline::{TimelineJson, redirect_steps, role_steps};
+use crate::timeline::{TimelineJson, early_stops, redirect_steps, role_steps};
 
 /// A careless hand-over can be behind any harm.
 const ANY_HARM: &[Symptom] = &[Loss, Disruption];
@@ -213,6 +213,18 @@ pub(super) const ROWS: &[Remedy] = &[
         }),
         price: "Clients must be able to find the new primary.",
         caution: NEEDS_FIT_REPLICA,
+        ..ROW
+    },
+    Remedy {
+        name: "wait-before-stop",
+        causes: &[Disruption],
+        applies: |at| at.plan.platform.is_none(),
+        edit: Edit::Wait {
+            label: "before stopping the old primary",
+            edits: early_stops::wait_before_stops,
+        },
+        sentence: Fixed("Its clients then have time to find the new one."),
+        price: "A client that sends nothing in that time can still find the node gone.",
         ..ROW
     },
     Remedy {

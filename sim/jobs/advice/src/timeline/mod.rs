@@ -1,5 +1,6 @@
 //! Rewrites the failovers and shutdowns of a timeline, so that they follow another procedure.
 
+pub(crate) mod early_stops;
 pub mod redirect_steps;
 mod role_moves;
 pub mod role_steps;

@@ -176,10 +176,7 @@ impl<'a> ScriptEditor<'a> {
             at_end.or_insert(vec![last]).extend(self.appended);
         }
 
-        let edit = |(index, new): (usize, Vec<StepSpec>)| TimelineStepEdit {
-            index,
-            steps: steps::write(&new).as_array().cloned().unwrap_or_default(),
-        };
+        let edit = |(index, new): (usize, Vec<StepSpec>)| TimelineStepEdit::new(index, &new);
         new_steps.into_iter().map(edit).collect()
     }
 
