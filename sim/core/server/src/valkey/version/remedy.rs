@@ -318,11 +318,15 @@ impl Remedy {
             Remedy::CheckedPromotion => {
                 "promotions requested by a dead primary, and promotions of a node that has restarted with an old snapshot"
             }
-            Remedy::EpochRedirect => "bounces of any cause, including REPLICAOF by hand",
+            Remedy::EpochRedirect => {
+                "redirect loops between two replicas, including those of REPLICAOF by hand"
+            }
             Remedy::BounceGuard => "storms: thousands of redirects become tens",
-            Remedy::AnswersByVoter => "abandoned elections that could have been won",
+            Remedy::AnswersByVoter => {
+                "abandoned elections that could have been won, which no built-in scenario shows"
+            }
             Remedy::CurableRefusals => {
-                "elections that repeat without a pause, thousands in a second"
+                "elections that repeat without a pause, hundreds in a second"
             }
             Remedy::NoLateVotes => {
                 "elections won with votes of an earlier one, and two nodes with one epoch"
@@ -342,16 +346,20 @@ impl Remedy {
     pub const fn costs(self) -> &'static str {
         match self {
             Remedy::StateCheck => "READONLY for writes in the window, reads from a demoted node",
-            Remedy::PauseFirst => "nothing that was measured",
-            Remedy::Merged => "waiting for as long as the hand-over takes, including reads",
+            Remedy::PauseFirst => "writes wait for as long as the hand-over takes",
+            Remedy::Merged => {
+                "waiting for as long as the hand-over takes, including reads, and so timeouts"
+            }
             Remedy::UnblockAtCompletion => "blocked clients wait if a failover does not end",
             Remedy::RedirectAtCompletion => "blocked clients wait if a failover does not end",
             Remedy::TargetHolds => {
-                "an entry in the replication stream; reads at the target wait in waiting-for-sync too"
+                "an entry in the replication stream; reads at the target wait in waiting-for-sync \
+                 too; writes can pause a second longer; more READONLY errors if the target is \
+                 unreachable"
             }
             Remedy::DemoteWhenConnected => {
                 "without TIMEOUT up to a second more of waiting, because PINGs continue while it \
-                 connects"
+                 connects; without checked-promotion, two primaries if the old primary crashes"
             }
             Remedy::IdempotentPromotion => {
                 "an old primary whose target dies after the request waits for ABORT, without a primary"
@@ -360,9 +368,10 @@ impl Remedy {
                 "a FORCE does not help a target that has lost its link: the failover is aborted"
             }
             Remedy::EpochRedirect => {
-                "a new capability, counters on every node, and up to half a second of back-off after a promotion"
+                "a new capability, counters on every node, and up to half a second of back-off \
+                 after a promotion; five to ten seconds for a client of a replica of a replica"
             }
-            Remedy::BounceGuard => "up to half a second of back-off after a promotion",
+            Remedy::BounceGuard => "up to a second of back-off after a promotion",
             Remedy::AnswersByVoter => "nothing that was measured",
             Remedy::CurableRefusals => {
                 "after a temporary refusal, the next election waits four node timeouts"
@@ -395,7 +404,10 @@ impl Remedy {
             Remedy::CheckedPromotion => {
                 "a FORCE to a target that lags, and an abort that the target has not heard of"
             }
-            Remedy::EpochRedirect => "old libraries, and the first redirect of a new client",
+            Remedy::EpochRedirect => {
+                "old libraries, the first redirect of a new client, and the two redirects from a \
+                 replica of a replica"
+            }
             Remedy::BounceGuard => "more than one redirect for a command",
             Remedy::AnswersByVoter => "refusals that a new epoch cannot change",
             Remedy::CurableRefusals => "abandoned elections that could have been won",
