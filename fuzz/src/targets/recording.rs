@@ -1,8 +1,7 @@
-//! The `recording` target: parses recordings of real servers, compacts them and compares them with
-//! the model.
+//! The `recording` target: parses recordings of real servers and compares them with the model.
 
 use rebound_fidelity::recording::{RecordedEvent, RecordingFileLine};
-use rebound_fidelity::{agreement_table, cluster, compact, compare_recording, parse, sentinels};
+use rebound_fidelity::{agreement_table, cluster, compare_recording, parse, sentinels};
 use rebound_sim::valkey::Behaviour;
 
 use super::{MB, Target, assert_explained};
@@ -25,8 +24,6 @@ fn body(text: &str) {
         Err(error) => return assert_explained(&error.to_string()),
         Ok(lines) => lines,
     };
-    let short = compact(&lines);
-    assert_eq!(compact(&short), short, "what is short stays so");
     if let Err(error) = compare(&lines) {
         assert_explained(&error);
     }

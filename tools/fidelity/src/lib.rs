@@ -25,6 +25,5 @@ pub use observe::findings::{LiveFindings, check_live_support, run_checks};
 pub use observe::live_plan::after_warm_up;
 pub use observe::observed::{ObservedHandshake, ObservedRun};
 pub use observe::{cluster, distributions, sentinels};
-pub use recording::compaction::compact;
 pub use recording::error::RecordingError;
 pub use recording::parser::parse;

@@ -12,7 +12,6 @@
 //! The first line is `meta`, and one line is `end`. Lines may be up to 50 ms out of order, and a
 //! recording may last an hour. Unknown fields are ignored.
 
-pub(crate) mod compaction;
 pub(crate) mod error;
 pub(crate) mod node_table;
 pub(crate) mod parser;
@@ -104,8 +103,9 @@ fn null_as_empty<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D:
 
 /// The content of a line, tagged by `ev`. Each variant's description starts with its source, if
 /// that is fixed.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, strum::VariantNames)]
 #[serde(tag = "ev", rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum RecordedEvent {
     /// `lab`: the first line, which identifies the recording.
     Meta {
@@ -222,7 +222,7 @@ pub enum RecordedEvent {
         /// `SIGSTOP`, `SIGCONT` or `SIGKILL`.
         sig: String,
     },
-    /// `lab`: compaction has dropped lines from this recording. The other lines are unchanged.
+    /// `lab`: this recording was compacted: it lacks some repetitive lines, and the others are unchanged.
     Dropped {
         /// The number of dropped lines for each `ev`.
         lines: BTreeMap<String, u64>,

@@ -5,7 +5,7 @@
 //!
 //! The scripts `S1` and `S6` have an undisturbed `FAILOVER`, `S2` a held, slow or stopped target,
 //! `S3` every kind of command, `S4` aborts and faults, `S5` `REPLICAOF`, and `S7` `CLUSTER
-//! FAILOVER`. To add a recording, run the example `compact-recording`, and then `gzip -9n`.
+//! FAILOVER`. To add a recording, compress it with `gzip -9n`.
 
 mod fidelity;
 mod mutants;

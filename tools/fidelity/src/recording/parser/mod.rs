@@ -4,6 +4,7 @@ use rebound_engine::CompactSort;
 use rebound_sim::scenario::{hint, quoted, reword_serde_error};
 use serde_json::error::Category;
 use serde_json::{Map, Value};
+use strum::VariantNames;
 
 use super::error::RecordingError;
 use super::{RecordedEvent, RecordingFileLine};
@@ -14,58 +15,6 @@ const OUT_OF_ORDER_MS: f64 = 50.0;
 
 /// Maximum length of a recording in milliseconds, the same as that of a run.
 const MAX_LENGTH_MS: f64 = 3_600_000.0;
-
-/// The valid values of `ev`.
-const EVENTS: [&str; 48] = [
-    "close",
-    "closed_by_server",
-    "cluster_info",
-    "config",
-    "connect",
-    "dropped",
-    "end",
-    "error",
-    "event",
-    "exited",
-    "fallback",
-    "info",
-    "info_err",
-    "lib",
-    "log",
-    "lost",
-    "mark",
-    "meta",
-    "node",
-    "nodes",
-    "not_reached",
-    "op",
-    "paired",
-    "probe",
-    "push",
-    "px",
-    "px_accept",
-    "px_close",
-    "px_cut",
-    "px_delay",
-    "px_fwd",
-    "px_hold",
-    "px_listen",
-    "px_refuse",
-    "px_reject",
-    "px_release",
-    "px_target_error",
-    "reached",
-    "redirect",
-    "rx",
-    "sentinel",
-    "sentinels",
-    "shards",
-    "signal",
-    "slots",
-    "slowlog",
-    "start",
-    "tx",
-];
 
 /// Parses a recording: JSON lines, of which the first is `meta` and one is `end`.
 ///
@@ -308,11 +257,11 @@ fn explain_error(fields: &Map<String, Value>, error: &str) -> (String, String) {
         }
         None => return ("no \"ev\"".to_owned(), "the name of an event".to_owned()),
     };
-    if !EVENTS.contains(&event_name.as_str()) {
+    if !RecordedEvent::VARIANTS.contains(&event_name.as_str()) {
         let found = format!("\"ev\": {}", quoted(event_name));
         let expected = format!(
             "an event of the format{}",
-            hint("events", event_name, &EVENTS)
+            hint("events", event_name, RecordedEvent::VARIANTS)
         );
         return (found, expected);
     }

@@ -131,9 +131,8 @@ fn every_event_is_known_by_name() {
     let error = serde_json::from_str::<RecordingFileLine>(unknown).expect_err("unknown");
     let error = error.to_string();
     let (_, names) = error.split_once("expected one of ").expect("names");
-    let mut names: Vec<&str> = names.split('`').skip(1).step_by(2).collect();
-    names.sort_unstable();
-    assert_eq!(names, EVENTS);
+    let names: Vec<&str> = names.split('`').skip(1).step_by(2).collect();
+    assert_eq!(names, RecordedEvent::VARIANTS);
 }
 
 #[test]
