@@ -28,12 +28,11 @@ fn explanation(options: &str, program: &str) -> String {
 }
 
 /// The sentences that state a cause, name an owner or name a setting.
-const INFERENCES: [&str; 46] = [
+const INFERENCES: [&str; 45] = [
     "kept writing to",
     "kept reading from",
     "kept connecting to",
     "had sent no such request since `old` refused",
-    "had answered a handshake",
     "it asked for the slot map at",
     "it asked a Sentinel at",
     "it looked up",
@@ -108,15 +107,20 @@ fn a_mistake_gets_only_the_sentences_of_its_own_facts() {
                 "Make the write idempotent",
             ],
         ),
-        (
-            "--failover closed-connection --set requirepass=a-long-password",
-            "dns auth-once set plain",
-            &["had answered a handshake"],
-        ),
     ] {
         let text = explanation(options, &format!("client.py {program} 0.5 0 1 3"));
         assert_infers_only(&text, expected);
     }
+}
+
+#[test]
+fn a_failed_handshake_is_quoted_and_not_retold() {
+    let text = explanation(
+        "--failover closed-connection --set requirepass=a-long-password",
+        "client.py dns auth-once set plain 0.5 0 1 3",
+    );
+    assert_in_order(&text, &["FAILED", "-NOAUTH"]);
+    assert_infers_only(&text, &[]);
 }
 
 #[test]

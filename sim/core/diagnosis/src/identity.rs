@@ -129,10 +129,6 @@ impl ObstacleFacts<'_> {
             Obstacle::Delay(ClientActivity::DiallingDeadSentinel { sentinel, .. }) => {
                 self.add(("DiallingDeadSentinel", sentinel));
             }
-            Obstacle::Delay(ClientActivity::FailedHandshake(host, error)) => {
-                self.add(("FailedHandshake", host));
-                self.error(*error);
-            }
             Obstacle::Lookup(..)
             | Obstacle::Unreachable(_)
             | Obstacle::Delay(_)

@@ -375,32 +375,17 @@ impl ClientRemedy {
         // `plan.visit` is the recording of the real clients, which has the text of their errors.
         let error = (plan.visit.as_ref())
             .and_then(|clients| clients.command_error(data.client?, data.command?.0));
-        let is_broadcast_part = (plan.visit.as_ref())
-            .and_then(|clients| Some(clients.is_broadcast_part(data.client?, data.command?.0)))
-            .unwrap_or(false);
-        let has_looped = outages
-            .iter()
-            .filter(|outage| finding.client.as_ref() == Some(&outage.client))
-            .flat_map(|outage| &outage.phases)
-            .any(|phase| phase.cause == OutagePhaseCause::RedirectLoop);
-        let proven = match (finding.check, data.cause) {
-            (_, Cause::EffectAgain) => Some(MakeIdempotent),
-            (_, Cause::MisleadingReply) => Some(RepeatFirstReply),
-            (_, Cause::LostPop) => Some(ReliableQueue),
-            (_, Cause::ByClient) => Some(ReuseConnections),
-            (_, Cause::OwnName) => Some(ReconnectOnSelfRedirect),
-            // A client owns any other bounce only if it mishandled a redirect.
-            (CheckId::Bounce, _) => Some(FollowRedirects),
-            // A client that gave up in a loop has followed each redirect, so its outage decides.
-            (_, Cause::Error("REDIRECT")) if !has_looped => Some(FollowRedirects),
-            (_, Cause::Error("READONLY")) if is_broadcast_part => Some(BroadcastToPrimaries),
-            // A client owns a lost write only if it ignored a switch.
-            (CheckId::LostWrite, cause) if cause != Cause::NeverExecuted => {
-                plan.sentinel.as_ref().map(|_| AskSentinelAgain)
-            }
-            _ if error.is_some_and(|text| text.starts_with("NOSCRIPT")) => Some(ReloadScripts),
-            _ => None,
-        };
+        let is_script_missing = error.is_some_and(|text| text.starts_with("NOSCRIPT"));
+        match (finding.check, data.cause) {
+            (_, Cause::EffectAgain) => return vec![MakeIdempotent],
+            (_, Cause::MisleadingReply) => return vec![RepeatFirstReply],
+            (_, Cause::LostPop) => return vec![ReliableQueue],
+            (_, Cause::OwnName) => return vec![ReconnectOnSelfRedirect],
+            // An outage at the same time does not explain these.
+            (CheckId::Bounce | CheckId::LostWrite, _) | (_, Cause::ByClient) => return Vec::new(),
+            _ if is_script_missing => return vec![ReloadScripts],
+            _ => {}
+        }
 
         // Any other finding is a symptom of the outage that the client had at that time.
         let at = finding.at_ns;
@@ -411,8 +396,8 @@ impl ClientRemedy {
             // It has the time of the first loss, which can precede the part that the client owns.
             until = u64::MAX;
         }
-        let has_stopped = data.cause == Cause::NeverResumed;
-        let of_consumer = has_stopped || finding.check == CheckId::LostMessage;
+        let of_consumer =
+            data.cause == Cause::NeverResumed || finding.check == CheckId::LostMessage;
 
         // Prefer an outage of the finding's role, and then the longest delay of the client.
         let outage = outages
@@ -423,17 +408,7 @@ impl ClientRemedy {
                 let has_same_role = outage.of_consumer == of_consumer;
                 (has_same_role, outage.owned_ns(Owner::Client))
             });
-
-        match (proven, outage.map(ExplainedOutage::remedies)) {
-            (Some(remedy), _) => vec![remedy],
-            (None, Some(remedies)) if !remedies.is_empty() => remedies,
-            (None, _) if has_stopped => vec![RestartConsumer],
-            // One connection of a pool can stay at a demoted primary without causing an outage.
-            (None, _) if data.cause == Cause::Error("READONLY") && plan.cluster.is_none() => {
-                vec![FindPrimary]
-            }
-            (None, _) => Vec::new(),
-        }
+        outage.map(ExplainedOutage::remedies).unwrap_or_default()
     }
 }
 

@@ -69,11 +69,5 @@ pub fn general_sentence(remedy: ClientRemedy) -> &'static str {
             "When a read from a replica fails, repeat it at the primary or at another replica, and \
              stay there. The servers stop listing a lost replica only after their detection time."
         }
-        Remedy::BroadcastToPrimaries => {
-            "Send a broadcast to the primaries of the current slot map, and fetch that map again \
-             after READONLY. A request without a key gets no redirect. If the library chooses the \
-             nodes, try its latest release."
-        }
-        Remedy::ReuseConnections => "Reuse connections, and back off between connection attempts.",
     }
 }

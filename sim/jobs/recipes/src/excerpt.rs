@@ -150,12 +150,6 @@ impl FittedRecipe {
         is_observed || self.usage.written.contains(&purpose)
     }
 
-    /// Returns whether the program seems to have all options.
-    pub fn seems_applied(&self) -> bool {
-        self.harmless_options()
-            .all(|option| self.seems_set(option.purpose))
-    }
-
     fn priced_options(&self) -> Vec<PricedOption> {
         let usage = &self.usage;
         let options = self.recipe.options_in(&usage.mode).collect_vec();

@@ -344,15 +344,11 @@ impl<'a> ClientView<'a> {
         let (peer, step) = self.last_contact?;
         let obstacle = match step {
             ContactOutcome::Pending => Unreachable(PathProblem::Unanswered(peer)),
-            ContactOutcome::Refused => Unreachable(PathProblem::LastRefused(peer)),
             ContactOutcome::Answered(at, _) if at < available.since => return None,
             ContactOutcome::Answered(_, Reply::Redirect(_)) => {
                 Delay(ClientActivity::RedirectBackoff)
             }
-            ContactOutcome::Answered(_, Reply::Error(error)) => {
-                Delay(ClientActivity::FailedHandshake(peer, error))
-            }
-            ContactOutcome::Answered(..) => self
+            ContactOutcome::Refused | ContactOutcome::Answered(..) => self
                 .idle_after_failure_obstacle()
                 .unwrap_or(Delay(ClientActivity::Idle)),
         };

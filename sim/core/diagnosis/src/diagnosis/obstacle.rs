@@ -5,7 +5,7 @@ use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::results::ReadOrWrite;
 use rebound_server::sentinel::SentinelId;
-use rebound_server::valkey::{Addr, CommandKind, ErrorKind, NodeId};
+use rebound_server::valkey::{Addr, CommandKind, NodeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -162,7 +162,6 @@ pub(crate) enum ClientActivity {
     InTransaction,
     /// Its library has failed this many commands without sending them.
     FailingUnsent(u64),
-    FailedHandshake(HostId, ErrorKind),
 }
 
 /// The reason why a client does not get through to a host that it rightly uses.
@@ -173,7 +172,6 @@ pub(crate) enum PathProblem {
     NoHealthyBackend(Addr, NodeId),
     UnansweredDiscovery(HostId),
     Unanswered(HostId),
-    LastRefused(HostId),
     RefusesConnections(NodeId),
     Failing(AttemptFailure, FailureCount),
     Slow(NodeId),

@@ -43,8 +43,6 @@ pub enum ClientRemedy {
     RetrySooner,
     /// It called a script that the server did not have.
     ReloadScripts,
-    /// It opened too many connections.
-    ReuseConnections,
     /// Its subscriber waited on a connection that had gone silent.
     PingSubscription,
     /// Its subscriber stayed at a node that did not get the primary's messages.
@@ -59,8 +57,6 @@ pub enum ClientRemedy {
     FindPrimary,
     /// It kept reading from a replica that was down.
     ReadElsewhere,
-    /// It kept sending a part of a broadcast to a demoted primary.
-    BroadcastToPrimaries,
 }
 
 use ClientRemedy::*;

@@ -153,11 +153,6 @@ impl Wording<'_> {
                 "the library of {name} failed {} that it had not sent",
                 count(commands, "command")
             ),
-            FailedHandshake(host, error) => clause!(
-                "{} had answered a handshake or query of {name} with {}",
-                self.host(host),
-                error_name(error)
-            ),
         }
     }
 
@@ -172,10 +167,6 @@ impl Wording<'_> {
                 self.host(host)
             ),
             Unanswered(host) => clause!("{name} had no answer from {}", self.host(host)),
-            LastRefused(host) => clause!(
-                "{name} had last tried {}, which refused the connection",
-                self.host(host)
-            ),
             RefusesConnections(id) => clause!("{} refused connections", self.node(id)),
             Failing(ref failure, total) => clause!("{}", self.failure(failure, total.all)),
             Slow(id) => clause!("{} or the path to it was slow", self.node(id)),

@@ -13,7 +13,7 @@ use rebound_trial::observation::TrialRun;
 use rebound_trial::rhythm::RequestLog;
 use serde::{Deserialize, Serialize};
 
-use super::timeouts::{describe_overdue_wait, settings_in_place};
+use super::timeouts::settings_in_place;
 
 /// A program's libraries and workloads, as one or more runs show them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -109,10 +109,5 @@ impl ClientProfile {
             .iter()
             .map(|recipe| recipe.excerpt_for(failed))
             .collect()
-    }
-
-    /// Returns the sentence about a wait in `run` that outlasted the read timeout of the recipes.
-    pub fn describe_hang(&self, run: &TrialRun) -> Option<String> {
-        describe_overdue_wait(run, &self.usage)
     }
 }

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use rebound_diagnosis::words::short_span;
 use rebound_engine::{Duration, Time};
 use rebound_recipes::{CONNECT_TIMEOUT, RecipeTag, RecipeUse};
 use rebound_sim::scenario::programs::{ConnectionStall, ProgramDependencies, StallKind};
-use rebound_trial::observation::TrialRun;
 
 /// The time by which a stall may exceed the advised timeout. Libraries check theirs on a coarse
 /// timer, and a smaller gain is not worth a change.
@@ -21,36 +19,6 @@ fn shows_timeout(stalls: &[ConnectionStall], kind: StallKind, advised: Duration)
     let mut own = stalls.iter().filter(|stall| stall.kind == kind);
     let has_given_up = own.clone().any(|stall| stall.is_abandoned);
     has_given_up && own.all(|stall| stall.length() <= advised + TOLERANCE)
-}
-
-/// Describes the longest stall that overlaps an outage, if the advised timeout would have ended it.
-/// Work that stops after a shorter wait has another cause, such as an uncaught error.
-pub(super) fn describe_overdue_wait(run: &TrialRun, usage: &RecipeUse) -> Option<String> {
-    let overlaps_outage = |stall: &&ConnectionStall| {
-        run.outages.iter().any(|outage| {
-            stall.period.start < Time(outage.until_ns) && Time(outage.since_ns) < stall.period.end
-        })
-    };
-    let longest = run
-        .executions()
-        .flat_map(|execution| &execution.dependencies.waits)
-        .filter_map(|waits| waits.longest_stall.as_ref())
-        .filter(overlaps_outage)
-        .max_by_key(|stall| stall.length())?;
-    if longest.length() <= usage.read_timeout() + TOLERANCE {
-        return None;
-    }
-
-    let awaited = match longest.kind {
-        StallKind::Dial => "a node to accept a connection",
-        StallKind::Reply | StallKind::QueuedReplies | StallKind::EndlessBlock => "a reply",
-        StallKind::Sentinel => "a Sentinel",
-    };
-    Some(format!(
-        "From {}, it waited {} for {awaited}.",
-        short_span(longest.period.start.0),
-        short_span(longest.length().0)
-    ))
 }
 
 /// Returns the settings that a run shows the program to have.

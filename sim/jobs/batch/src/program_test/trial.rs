@@ -615,11 +615,6 @@ impl Combination<'_> {
         {
             request.clone_into(&mut finding.request);
         }
-        if reason.kind() == ReasonKind::StoppedEarly
-            && let Some(hang) = profile.describe_hang(run)
-        {
-            finding.why = format!("{} {hang}", finding.why);
-        }
 
         list.push(TestFinding {
             remedies,
