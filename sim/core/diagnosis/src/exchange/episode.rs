@@ -47,7 +47,9 @@ impl<'a> Episode<'a> {
             return None;
         }
 
-        let healthy = entries.iter().filter(|one| end_of(one) < log.disturbed_at);
+        let healthy = entries
+            .iter()
+            .filter(|entry| end_of(entry) < log.disturbed_at);
         let usual_errors = healthy
             .flat_map(WireEntry::requests)
             .filter_map(|request| Some((request.command(), request.error()?)))
@@ -112,7 +114,7 @@ impl<'a> Episode<'a> {
                 matches!(outcome, DialOutcome::Refused | DialOutcome::TimedOut)
             }
             ConnectionEvent::Requests { quoted, .. } => {
-                quoted.iter().any(|one| self.has_failed(one))
+                quoted.iter().any(|request| self.has_failed(request))
             }
             ConnectionEvent::Push(_) => true,
             ConnectionEvent::Close(by) => *by == ClosingEnd::Server,

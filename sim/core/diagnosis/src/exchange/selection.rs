@@ -3,7 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use rebound_scenario::scenario::wire_log::{ConnectionEvent, WireEntry, WireRequest};
+use rebound_scenario::scenario::wire_log::{
+    ClosingEnd, ConnectionEvent, DialOutcome, WireEntry, WireRequest,
+};
 
 use super::episode::{Episode, has_subject, is_late};
 
@@ -104,8 +106,34 @@ impl<'a> EntryRanker<'a> {
     }
 }
 
-/// Returns a text that two requests share if one can stand for both.
-fn likeness(request: &WireRequest) -> String {
+/// The parts in which two entries agree if one can stand for both.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum EntryLikeness<'a> {
+    Dial(DialOutcome),
+    Requests(Vec<RequestLikeness<'a>>),
+    Push(&'a str),
+    Close(ClosingEnd),
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RequestLikeness<'a> {
+    words: &'a str,
+    outcome: [Option<&'a str>; 2],
+    is_late: bool,
+}
+
+fn entry_likeness(entry: &WireEntry) -> EntryLikeness<'_> {
+    match &entry.event {
+        ConnectionEvent::Dial(outcome) => EntryLikeness::Dial(*outcome),
+        ConnectionEvent::Requests { quoted, .. } => {
+            EntryLikeness::Requests(quoted.iter().map(request_likeness).collect())
+        }
+        ConnectionEvent::Push(text) => EntryLikeness::Push(text),
+        ConnectionEvent::Close(by) => EntryLikeness::Close(*by),
+    }
+}
+
+fn request_likeness(request: &WireRequest) -> RequestLikeness<'_> {
     let reply = request.reply.as_deref().unwrap_or("none");
     let outcome = match request.error() {
         // This leaves out the slot of a redirect, and keeps its target.
@@ -118,13 +146,18 @@ fn likeness(request: &WireRequest) -> String {
     } else {
         &request.request
     };
-    format!("{words} {outcome:?} {}", is_late(request))
+
+    RequestLikeness {
+        words,
+        outcome,
+        is_late: is_late(request),
+    }
 }
 
 /// Cuts a long pipeline down to the requests around its first failure.
 fn shortened(episode: &Episode<'_>, mut entry: WireEntry) -> WireEntry {
     if let ConnectionEvent::Requests { quoted, unquoted } = &mut entry.event {
-        let is_telling = |one: &WireRequest| one.is_subject || episode.has_failed(one);
+        let is_telling = |request: &WireRequest| request.is_subject || episode.has_failed(request);
         let first = quoted.iter().position(is_telling).unwrap_or(0);
         let surplus = quoted.len().saturating_sub(MAX_REQUESTS);
 
@@ -141,10 +174,10 @@ pub(super) fn select(episode: &Episode<'_>, only_failures: bool) -> (Vec<WireEnt
     let mut chosen = fold(episode, later);
 
     // The failures that went on for longest are the ones that the client did not overcome.
-    chosen.sort_by_key(|one| (one.rank, Reverse(one.entry.last_at_ns)));
+    chosen.sort_by_key(|ranked| (ranked.rank, Reverse(ranked.entry.last_at_ns)));
     let failures = chosen
         .iter_mut()
-        .filter(|one| one.rank == EntryRank::Failure);
+        .filter(|ranked| ranked.rank == EntryRank::Failure);
     for lesser in failures.skip(MAX_FAILURES) {
         lesser.rank = EntryRank::Query;
     }
@@ -162,19 +195,21 @@ pub(super) fn select(episode: &Episode<'_>, only_failures: bool) -> (Vec<WireEnt
         });
     }
 
-    chosen.retain(|one| !only_failures || one.rank <= EntryRank::Failure);
-    chosen.sort_by_key(|one| (one.rank, one.index));
+    chosen.retain(|ranked| !only_failures || ranked.rank <= EntryRank::Failure);
+    chosen.sort_by_key(|ranked| (ranked.rank, ranked.index));
     chosen.truncate(MAX_ENTRIES);
-    chosen.sort_by_key(|one| one.index);
+    chosen.sort_by_key(|ranked| ranked.index);
 
-    let first = chosen.first().map_or(0, |one| one.index);
-    let until = chosen.iter().map(|one| one.entry.last_at_ns).max();
+    let first = chosen.first().map_or(0, |ranked| ranked.index);
+    let until = chosen.iter().map(|ranked| ranked.entry.last_at_ns).max();
     let period = episode.log.entries[first..].iter();
     let events = period
         .take_while(|entry| Some(entry.at_ns) <= until)
         .count();
-    let counted: u64 = chosen.iter().map(|one| one.entry.times).sum();
-    let entries = chosen.into_iter().map(|one| shortened(episode, one.entry));
+    let counted: u64 = chosen.iter().map(|ranked| ranked.entry.times).sum();
+    let entries = chosen
+        .into_iter()
+        .map(|ranked| shortened(episode, ranked.entry));
     (entries.collect(), (events as u64).saturating_sub(counted))
 }
 
@@ -201,10 +236,7 @@ fn fold(episode: &Episode<'_>, entries: &[WireEntry]) -> Vec<RankedEntry> {
         let Some(rank) = rank else { continue };
 
         let is_served = is_for_keys(entry) && !is_failure;
-        let likeness = match entry.requests() {
-            [] => vec![format!("{:?}", entry.event)],
-            requests => requests.iter().map(likeness).collect(),
-        };
+        let likeness = entry_likeness(entry);
         let first = kinds
             .entry((&entry.server, likeness, is_served && has_subject(entry)))
             .or_insert_with(|| RankedEntry {

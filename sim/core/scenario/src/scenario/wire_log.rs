@@ -49,7 +49,9 @@ pub enum ConnectionEvent {
 }
 
 /// The result of a connection attempt.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum DialOutcome {
     Connected,
@@ -69,7 +71,9 @@ impl From<ConnectFailure> for DialOutcome {
 }
 
 /// The end that has closed a connection. A loss in the network counts as the server's.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "kebab-case")]
 pub enum ClosingEnd {
     Client,
@@ -219,14 +223,18 @@ impl LatestRequests {
         let mut unfinished = requests
             .iter()
             .rev()
-            .take_while(|one| !ends_transaction(one));
-        let is_in_transaction = unfinished.any(|one| one.is("multi") && one.is_served());
+            .take_while(|request| !ends_transaction(request));
+        let is_in_transaction =
+            unfinished.any(|request| request.is("multi") && request.is_served());
 
-        let is_setup = |one: &WireRequest| !one.has_key && !one.is("multi") && !one.is("asking");
+        let is_setup = |request: &WireRequest| {
+            !request.has_key && !request.is("multi") && !request.is("asking")
+        };
         let is_handshake = self.is_first
             && at <= self.sent_at + HANDSHAKE_GAP
             && is_setup(next)
-            && (requests.iter()).all(|one| is_setup(one) && one.request != next.request);
+            && (requests.iter())
+                .all(|request| is_setup(request) && request.request != next.request);
         is_in_transaction || is_handshake
     }
 }

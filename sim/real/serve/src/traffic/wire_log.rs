@@ -31,13 +31,16 @@ pub(super) fn of(
         .and_then(|(id, number)| all.numbered(id, number));
     let subject: BTreeSet<_> = subject
         .iter()
-        .flat_map(|one| all.attempts_of(one))
+        .flat_map(|command| all.attempts_of(command))
         .collect();
 
     let mut log = WireLog::default();
     log.disturbed_at = facts.servers.disturbed_at.unwrap_or_default();
     log.recoveries.clone_from(&facts.servers.recoveries);
-    let last_opened = facts.connections.iter().rfind(|one| is_own(one));
+    let last_opened = facts
+        .connections
+        .iter()
+        .rfind(|connection| is_own(connection));
     let exit = last_opened.and_then(|last| facts.next_exit(last, last.opened_at));
     log.ends_at = exit.unwrap_or(facts.now);
 
