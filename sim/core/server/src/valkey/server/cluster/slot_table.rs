@@ -29,6 +29,13 @@ pub(super) struct SlotAssignment {
     pub(super) claims: bool,
 }
 
+/// Consecutive slots that have one owner, and are all inside or all outside a claim.
+pub(super) struct ComparedSlots {
+    first: HashSlot,
+    is_claimed: bool,
+    owner: Option<SlotAssignment>,
+}
+
 impl Default for SlotTable {
     fn default() -> Self {
         let unowned = OwnedSlotRange {
@@ -59,6 +66,59 @@ impl SlotTable {
                 };
                 (part, run.owner)
             })
+    }
+
+    /// Compares the table with the sorted `claimed` ranges within `slots`, in one pass over both.
+    pub(super) fn compare<'a>(
+        &'a self,
+        claimed: &'a [SlotRange],
+        slots: SlotRange,
+    ) -> impl Iterator<Item = ComparedSlots> + 'a {
+        let mut runs = &self.runs[self.index_of(slots.first)..];
+        let mut claimed = &claimed[claimed.partition_point(|range| range.last < slots.first)..];
+        let mut next = slots.first.0;
+
+        std::iter::from_fn(move || {
+            if next > slots.last.0 {
+                return None;
+            }
+            let (is_claimed, claim_end) = match claimed.first() {
+                Some(range) if range.first.0 <= next => (true, range.last.0 + 1),
+                Some(range) => (false, range.first.0),
+                None => (false, HASH_SLOTS),
+            };
+            let part = ComparedSlots {
+                first: HashSlot(next),
+                is_claimed,
+                owner: runs[0].owner,
+            };
+
+            let run_end = runs.get(1).map_or(HASH_SLOTS, |run| run.first.0);
+            next = run_end.min(claim_end);
+            if next == run_end {
+                runs = &runs[1..];
+            }
+            if is_claimed && next == claim_end {
+                claimed = &claimed[1..];
+            }
+            Some(part)
+        })
+    }
+
+    /// Returns the owners of the sorted `claimed` ranges, in order.
+    pub(super) fn owners_of<'a>(
+        &'a self,
+        claimed: &'a [SlotRange],
+    ) -> impl Iterator<Item = Option<SlotAssignment>> + 'a {
+        let ends = claimed.first().zip(claimed.last());
+        let span = ends.map(|(lowest, highest)| SlotRange {
+            first: lowest.first,
+            last: highest.last,
+        });
+        let parts = span
+            .into_iter()
+            .flat_map(|span| self.compare(claimed, span));
+        parts.filter(|part| part.is_claimed).map(|part| part.owner)
     }
 
     /// Splits `slots` into ranges and returns each with its owner, in order.
@@ -229,8 +289,8 @@ impl Cluster {
         }
         let ranges = packets.slot_ranges(slots);
         let count: u32 = ranges.iter().copied().map(SlotRange::count).sum();
-        let is_same = count == self.node(node).slots
-            && (ranges.iter()).all(|range| self.owners.of_all(*range) == Some(node));
+        let is_own = |owner: Option<SlotAssignment>| owner.is_some_and(|owner| owner.node == node);
+        let is_same = count == self.node(node).slots && self.owners.owners_of(ranges).all(is_own);
         self.node_mut(node).slots_id = is_same.then_some(slots);
         is_same
     }
@@ -245,16 +305,45 @@ impl Cluster {
         migration_partner(&self.importing, slot)
     }
 
+    /// Returns the first slot from `from` on that a claim of `sender` can affect: the table says
+    /// otherwise, or the slot is migrating or importing.
+    pub(super) fn next_disputed_slot(
+        &self,
+        from: u16,
+        sender: NodeId,
+        claimed: &[SlotRange],
+    ) -> Option<HashSlot> {
+        if from == HASH_SLOTS {
+            return None;
+        }
+        let next_moving = self.next_moving_slot(HashSlot(from));
+        let until_moving = SlotRange {
+            first: HashSlot(from),
+            last: next_moving.unwrap_or(SlotRange::ALL.last),
+        };
+
+        let as_claimed = Some(SlotAssignment {
+            node: sender,
+            claims: true,
+        });
+        let mut parts = self.owners.compare(claimed, until_moving);
+        let differing = parts.find(|part| part.is_claimed != (part.owner == as_claimed));
+        differing.map(|part| part.first).or(next_moving)
+    }
+
+    fn next_moving_slot(&self, from: HashSlot) -> Option<HashSlot> {
+        let on_the_move = self.migrating.iter().chain(&self.importing);
+        on_the_move
+            .map(|(slot, _)| *slot)
+            .filter(|slot| *slot >= from)
+            .min()
+    }
+
     /// Returns the longest range from `first` that can be processed as a unit: its slots have one
     /// owner, and are all inside or all outside `claimed`. A migrating or importing slot is a range
     /// by itself.
     pub(super) fn uniform_range(&self, first: HashSlot, claimed: &[SlotRange]) -> SlotRange {
-        let on_the_move = self.migrating.iter().chain(&self.importing);
-        let next_moving = on_the_move
-            .map(|(slot, _)| *slot)
-            .filter(|slot| *slot >= first)
-            .min();
-        let not_moving = match next_moving {
+        let not_moving = match self.next_moving_slot(first) {
             None => SlotRange::ALL.last,
             Some(moving) if moving == first => first,
             Some(moving) => HashSlot(moving.0 - 1),
@@ -321,6 +410,9 @@ mod tests {
                 let slots: Vec<_> = SlotRange::ALL.iter().filter(its).collect();
                 prop_assert_eq!(owners.slots_of(node).ranges().flat_map(SlotRange::iter).collect::<Vec<_>>(), slots);
             }
+            let claimed: Vec<_> = owners.slots_of(NodeId(0)).ranges().step_by(2).collect();
+            let expected = claimed.iter().flat_map(|slots| owners.claims_within(*slots));
+            prop_assert!(owners.owners_of(&claimed).eq(expected.map(|(_, owner)| owner)));
             prop_assert_eq!(owners.cover_all(), !table.contains(&None));
         }
     }

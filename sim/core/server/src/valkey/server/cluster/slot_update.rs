@@ -5,8 +5,7 @@ use super::packet::SlotBitmapId;
 use super::slot_table::{SlotAssignment, set_partner};
 use super::{Cluster, ClusterToServerAction};
 use crate::valkey::{
-    ClusterEvent, EventLoopTurn, HASH_SLOTS, HashSlot, InjectedDefect, NodeId, RoleBroadcastTiming,
-    SlotRange,
+    ClusterEvent, EventLoopTurn, HashSlot, InjectedDefect, NodeId, RoleBroadcastTiming, SlotRange,
 };
 
 /// The numbers of slots that one claim has affected.
@@ -120,19 +119,24 @@ impl Cluster {
     ) -> ClaimCounts {
         let my_primary = self.my_primary();
         let same_shard = self.in_my_shard(sender);
-        let mut counts = ClaimCounts::default();
+        let claimed = turn.packets.slot_ranges(slots).iter().copied();
+        let mut counts = ClaimCounts {
+            claimed: claimed.map(SlotRange::count).sum(),
+            ..ClaimCounts::default()
+        };
         self.scratch.clear();
 
         // All slots of a uniform range are treated alike, so its first slot stands for the rest.
         let mut next = 0;
-        while next < HASH_SLOTS {
-            let range = self.uniform_range(HashSlot(next), turn.packets.slot_ranges(slots));
+        while let Some(first) =
+            self.next_disputed_slot(next, sender, turn.packets.slot_ranges(slots))
+        {
+            let range = self.uniform_range(first, turn.packets.slot_ranges(slots));
             next = range.last.0 + 1;
             if !turn.packets.slots(slots).contains(range.first) {
                 self.slots_not_claimed(range, sender, epoch, turn);
                 continue;
             }
-            counts.claimed += range.count();
 
             // Before 8.0 only `CLUSTER SETSLOT` reassigns a slot that is being imported
             // (`clusterUpdateSlotsConfigWith`, 7.2.7, cluster.c:2414).

@@ -70,9 +70,8 @@ impl Cluster {
 
     /// Returns a node that owns one of the packet's slots under a later epoch.
     pub(super) fn later_owner(&self, packet: &Packet, turn: &EventLoopTurn<'_>) -> Option<NodeId> {
-        let claimed = turn.packets.slot_ranges(packet.slots).iter().copied();
-        let mut owners = claimed.flat_map(|slots| self.owners.claims_within(slots));
-        owners.find_map(|(_, owner)| {
+        let claimed = turn.packets.slot_ranges(packet.slots);
+        self.owners.owners_of(claimed).find_map(|owner| {
             let SlotAssignment { node, claims } = owner?;
             let is_later = self.node(node).config_epoch > packet.config_epoch;
             (node != packet.sender && claims && is_later).then_some(node)
