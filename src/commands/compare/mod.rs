@@ -2,11 +2,8 @@
 
 mod benchmark;
 mod coverage;
+mod csv;
 mod default_rows;
-mod harm_table;
-mod overview;
-mod table;
-mod variant_table;
 mod variants;
 
 use std::path::PathBuf;
@@ -27,9 +24,10 @@ use crate::arguments::{
     check_runnable, load_plan, versions_named,
 };
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, print_message};
-use crate::render::html::with_notice;
-use crate::render::report::{ReportDocument, page};
+use crate::output::{Output, ReportView, print_message};
+use crate::render::document::{Document, gap, line};
+use crate::render::html;
+use crate::render::report::{self, ReportDocument, compare};
 use crate::render::text::comparison::rows;
 use crate::render::text::programs;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
@@ -123,12 +121,12 @@ impl Arguments {
             .print(&comparison, warnings, notice, &self.summary, out)?;
 
         if let Some(path) = &self.html {
-            let document = ReportDocument::Compare(Box::new(comparison));
-            let mut html = page(&document, &[]);
-            if let Some(notice) = notice {
-                html = with_notice(&html, notice);
-            }
-            writer::write_report(path, &html)?;
+            let body = document(ReportView::PAGE, &comparison, warnings, notice);
+            let page = html::page(compare::title(&comparison), body);
+            writer::write_report(
+                path,
+                report::finish(&ReportDocument::Compare(Box::new(comparison)), page),
+            )?;
         }
         Ok(exit)
     }
@@ -190,9 +188,13 @@ fn compare_versions(
         named
     };
 
-    let rows = plans.iter().cartesian_product(behaviours.iter().copied());
+    let sample = || {
+        let rows = plans.iter().cartesian_product(behaviours.iter().copied());
+        let baselines = plans.iter().map(|plan| (plan, behaviours[0]));
+        SampleBudget::shorten(default_seeds(rows.collect()), MIN_SEEDS, baselines)
+    };
     // With `--shard`, `part_of` is the whole range, of which `seeds` is one part.
-    let (seeds, part_of) = arguments.seeds.resolve(|| default_seeds(rows.collect()))?;
+    let (seeds, part_of) = arguments.seeds.resolve(sample)?;
     let options = CompareOptions {
         plans,
         versions: behaviours,
@@ -300,28 +302,15 @@ impl TableFormatArgument {
         summary: &CiSummaryArgument,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
-        let markdown = || match &report.variants {
-            Some(variants) => variant_table::markdown(report, variants),
-            None => table::markdown(report),
-        };
-        let notice = notice.map_or(String::new(), |notice| format!("{notice}\n\n"));
-
-        if !out.json_wanted() && self.table != TableFormat::Csv {
-            out.text(&notice)?;
-        }
+        let markdown = |view| document(view, report, warnings, notice).markdown_file();
         out.report(report, |out| match (self.table, &report.variants) {
-            (TableFormat::Terminal, Some(variants)) => {
-                variant_table::terminal(out, report, variants, warnings)
+            (TableFormat::Terminal, _) => {
+                document(out.view(), report, warnings, notice).text(out.view())
             }
-            (TableFormat::Terminal, None) if out.quiet() => table::verdicts(report),
-            (TableFormat::Terminal, None) => table::terminal(out, report, warnings),
-            (TableFormat::Markdown, Some(variants)) if out.quiet() => {
-                variant_table::markdown_figures(variants)
-            }
-            (TableFormat::Markdown, None) if out.quiet() => table::markdown_verdicts(report),
-            (TableFormat::Markdown, _) => markdown(),
-            (TableFormat::Csv, Some(variants)) => variant_table::csv(report, variants),
-            (TableFormat::Csv, None) => table::csv(report),
+            (TableFormat::Markdown, _) if out.quiet() => markdown(out.view()),
+            (TableFormat::Markdown, _) => markdown(ReportView::SUMMARY),
+            (TableFormat::Csv, Some(variants)) => csv::of_variants(report, variants),
+            (TableFormat::Csv, None) => csv::of_versions(report),
         })?;
         out.flush()?;
 
@@ -332,7 +321,7 @@ impl TableFormatArgument {
                 print_message(&own.describe());
             }
         }
-        summary.write(|| format!("{notice}{}\n", markdown()))?;
+        summary.write(|| markdown(ReportView::SUMMARY) + "\n")?;
 
         let scenarios = report.scenarios.iter();
         let mut columns = scenarios.flat_map(|scenario| &scenario.versions);
@@ -342,6 +331,16 @@ impl TableFormatArgument {
             Exit::Clean
         })
     }
+}
+
+fn document(
+    view: ReportView,
+    report: &CompareReport,
+    warnings: &[Vec<String>],
+    notice: Option<&str>,
+) -> Document {
+    let notice = notice.map(|notice| line(notice).classed("note") + gap());
+    Document::from(notice) + compare::document(view, report, warnings)
 }
 
 /// Looks up the named behaviours and checks that they can be compared.

@@ -11,7 +11,7 @@ use rebound_sim::results::{RunHarm, RunReport};
 
 use super::finished::FinishedSweep;
 use super::text::{current_plan, featured_seed};
-use crate::output::Output;
+use crate::output::{Output, ReportView};
 use crate::render::text::summary::causes::RunCauses;
 use crate::render::text::summary::{Abbreviations, OneScreenReport, outages};
 
@@ -59,14 +59,33 @@ impl FeaturedRun {
         outages::notable(&self.explanation).into_iter().next()
     }
 
-    /// Searches for its fix. A sweep that was stopped must end at once, so it gets no reruns.
+    /// Returns the work that the search for its fix may take.
+    fn budget(&self, finished: &FinishedSweep<'_>) -> u64 {
+        /// A sweep of more nodes has few seeds, because each takes long.
+        const MAX_SMALL_CLUSTER: usize = 12;
+        /// A quarter of a second is not worth saving.
+        const MIN_BUDGET: u64 = EVENT_BUDGET / 8;
+
+        let plan = &self.case.plan;
+        if finished.report.seeds.done < finished.seeds.count() {
+            // A sweep that was stopped must end at once.
+            0
+        } else if plan.cluster.is_some() && plan.nodes.len() > MAX_SMALL_CLUSTER {
+            // A rerun is observed, and so slower than a run of the sweep.
+            let share = plan.work_of(finished.report.events) / 3 * 2;
+            share.clamp(MIN_BUDGET, EVENT_BUDGET)
+        } else {
+            EVENT_BUDGET
+        }
+    }
+
+    /// Searches for its fix.
     pub fn fix(
         &self,
         finished: &FinishedSweep<'_>,
         out: &Output,
     ) -> Result<Option<FindingFix>, Error> {
-        let is_complete = finished.report.seeds.done == finished.seeds.count();
-        let budget = if is_complete { EVENT_BUDGET } else { 0 };
+        let budget = self.budget(finished);
         let outages = &self.explanation.outages;
         let find =
             || rebound_batch::fix::find(&self.case, &self.report, &self.harm, outages, budget);
@@ -78,7 +97,7 @@ impl FeaturedRun {
     pub fn add_to(
         &self,
         layout: &mut OneScreenReport,
-        out: &Output,
+        view: ReportView,
         fix: Option<&FindingFix>,
         names: &Abbreviations,
     ) {
@@ -87,7 +106,7 @@ impl FeaturedRun {
         explanation.fix = fix.cloned();
 
         let causes = RunCauses {
-            out,
+            view,
             report: &self.report,
             worst_harm: self.harm.worst,
             explanation: &explanation,

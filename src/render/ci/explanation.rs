@@ -159,8 +159,10 @@ impl ExplanationStepPicker<'_> {
         // A pipe cannot be read a second time.
         let file = Some(Path::new(&self.plan.path)).filter(|file| file.is_file());
         let json = file.and_then(|file| rebound_sim::scenario::read_text(file).ok());
+        let positions = json.and_then(rebound_sim::scenario::ValuePositions::parse);
         let place = |path: &str| {
-            let location = FileLocation::inside(Path::new(&self.plan.path), json.as_deref(), path);
+            let location =
+                FileLocation::inside(Path::new(&self.plan.path), positions.as_ref(), path);
             SourceLocation::from(&location)
         };
         let origin = self.origin().map(place);

@@ -115,6 +115,14 @@ impl Situation<'_> {
             Edit::Clients { label, parameters } => self.fit_to_clients(remedy, label, parameters),
             Edit::Recipe => return self.fit_recipes(remedy),
             Edit::Proposal(rules) => self.fit_proposal(remedy, rules),
+            Edit::NoRule => {
+                let removal = self.plan.rule_removal().into_iter();
+                let settings = removal.map(|(key, value)| SettingEdit::new(key, value));
+                Some(Change {
+                    settings: settings.collect(),
+                    ..self.change(remedy, "rule=none".to_owned())
+                })
+            }
             Edit::InWords => None,
         };
         change.into_iter().collect()
@@ -350,7 +358,7 @@ impl Change {
     /// a change that takes less work comes before another with the same basis.
     pub(crate) fn rank(&self) -> impl Ord + use<> {
         let work = match self.remedy.edit {
-            Edit::Timeline { .. } | Edit::Wait { .. } => 0,
+            Edit::Timeline { .. } | Edit::Wait { .. } | Edit::NoRule => 0,
             Edit::Settings(_) | Edit::Topology { .. } => 1,
             Edit::Upgrade(_) => 2,
             Edit::Clients { .. } | Edit::Recipe | Edit::Proposal(_) | Edit::InWords => 3,

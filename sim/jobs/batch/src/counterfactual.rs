@@ -36,12 +36,10 @@ impl Counterfactual {
     }
 
     /// Returns `case` without the timeline steps at these indices, if that is a valid scenario.
-    pub(crate) fn without_steps(
-        case: &RunSpec,
-        steps: impl IntoIterator<Item = usize>,
-    ) -> Option<Counterfactual> {
-        let removals = steps.into_iter().map(|index| Removal::Step(index).into());
-        Counterfactual::with(case, &removals.collect::<Vec<_>>()).ok()
+    pub(crate) fn without_steps(case: &RunSpec, steps: &[usize]) -> Option<Counterfactual> {
+        let case = case.unrecorded();
+        let plan = Arc::new(case.plan.without_steps(steps).ok()?);
+        Some(Counterfactual(RunSpec { plan, ..case }))
     }
 
     /// Returns `case` with these random choices at their defaults.

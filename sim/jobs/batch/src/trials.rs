@@ -26,6 +26,18 @@ pub fn measure(trial: &Trial, seed: u64) -> Result<MeasuredTrial, Error> {
     trial.measure(|plan| observe(&RunSpec::new(plan, trial.version, seed)))
 }
 
+/// Like [`measure`], without the phases of outages, which take a second run at twice the cost of the
+/// first. The client's part of an outage is then the only unknown figure.
+pub fn measure_unexplained(trial: &Trial, seed: u64) -> Result<MeasuredTrial, Error> {
+    let mut measured = trial.measure(|plan| {
+        let mut observer = TrialObserver::new(&plan);
+        let report = RunSpec::new(plan, trial.version, seed).run(&mut observer)?;
+        Ok::<_, Error>(observer.finish_unexplained(report))
+    })?;
+    measured.figures.client_outage_ns = None;
+    Ok(measured)
+}
+
 /// The part of a command's report that precedes its trials.
 pub trait TrialOutline: Serialize + DeserializeOwned {
     /// The stored result of one trial.

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use rebound_batch::Error;
 use rebound_batch::explain::caveats::run_caveats;
 use rebound_batch::row_changes::FailureChange;
+use rebound_batch::{Error, trials};
 use rebound_import::drill::START;
 use rebound_sim::results::{Cause, CheckId, Owner, RunHarm, RunReport, Verdict};
 use rebound_trial::catalogue::FailoverKind;
@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::acceptance::Acceptance;
 use crate::avoidance;
-use crate::cause::{DrillCauses, lacks_failover, lacks_second_failover};
+use crate::cause::{DrillCauses, describe_failed_hand_over, lacks_failover};
 use crate::evidence::DrillEvidence;
 use crate::exceeded_limit::ExceededLimit;
 use crate::sample::DrillSample;
@@ -274,14 +274,27 @@ impl DrillOutcome {
             return Ok(Self::not_run(drill, Some(TrialResult::Inconclusive), &why));
         }
 
+        let mut all = Vec::new();
+        let keep = |measured| all.push(measured);
+        let sample = DrillSample::take(drill, positions, settings, trials::measure, keep)?;
+        Ok(Self::of_sample(drill, sample, all, settings))
+    }
+
+    /// Returns the row with the figures of `sample`, and the causes that some of its trials show.
+    pub(crate) fn of_sample(
+        drill: FailoverKind,
+        sample: DrillSample,
+        explained: Vec<MeasuredTrial>,
+        settings: &RehearsalSettings,
+    ) -> DrillOutcome {
         let mut runs = Vec::new();
-        let sample = DrillSample::take(drill, positions, settings, |measured| {
+        for measured in explained {
             let unavoidable = avoidance::find(drill, &[&measured]);
             runs.push((
                 Self::of_run(drill, &measured, unavoidable, settings),
                 measured,
             ));
-        })?;
+        }
 
         let trials = runs
             .iter()
@@ -330,7 +343,7 @@ impl DrillOutcome {
         row.causes = causes;
         row.sample = sample;
         row.evidence = evidence;
-        Ok(row)
+        row
     }
 
     fn of_run(
@@ -372,8 +385,8 @@ impl DrillOutcome {
             evidence: DrillEvidence::of_trial(measured, &judgement),
             ..Self::not_run(drill, None, "")
         };
-        if lacks_second_failover(drill, &measured.runs[0]) {
-            row.doubt("The second failover promoted no replica.");
+        if let Some(reason) = describe_failed_hand_over(drill, &measured.runs[0]) {
+            row.doubt(&reason);
         }
         row
     }

@@ -2,8 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use rebound_batch::Error;
-use rebound_batch::verify::RunSpec;
+use rebound_batch::{Error, trials};
 use rebound_import::concern::has_new_concern;
 use rebound_import::deployment::ImportedDeployment;
 use rebound_import::drill::{self, DrillError, ImportedDrill};
@@ -15,7 +14,6 @@ use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::StoppedProcesses;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::measure::{Trial, why_real_servers};
-use rebound_trial::observation::TrialObserver;
 
 use crate::settings::{FIRST_SEED, RehearsalSettings};
 
@@ -152,13 +150,7 @@ impl Rehearsal<'_> {
             return Ok(None);
         }
 
-        // An explanation would take a second run, and these answers need none.
-        let measured = trial.measure(|plan| -> Result<_, Error> {
-            let mut observer = TrialObserver::new(&plan);
-            let run = RunSpec::new(plan, trial.version, FIRST_SEED + offset);
-            let report = run.run(&mut observer)?;
-            Ok(observer.finish_unexplained(report))
-        })?;
+        let measured = trials::measure_unexplained(trial, FIRST_SEED + offset)?;
         Ok(measured.runs[0].is_complete().then_some(measured.figures))
     }
 }

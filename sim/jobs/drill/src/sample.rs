@@ -1,8 +1,11 @@
 //! Runs a drill in each of its positions and with several seeds, to find its worst case.
 
+use std::cmp::Reverse;
+
 use itertools::Itertools;
+use rebound_advice::rule::HarmKind;
+use rebound_batch::Error;
 use rebound_batch::sample::work_of_run;
-use rebound_batch::{Error, trials};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::measure::{MeasuredTrial, Trial};
@@ -44,11 +47,12 @@ pub struct DrillSample {
 }
 
 impl DrillSample {
-    /// Runs the `positions` with each seed, and passes each trial to `visit`.
+    /// Lets `measure` run the `positions` with each seed, and passes each trial to `visit`.
     pub fn take(
         drill: FailoverKind,
         positions: &[(usize, Trial)],
         settings: &RehearsalSettings,
+        measure: impl Fn(&Trial, u64) -> Result<MeasuredTrial, Error>,
         mut visit: impl FnMut(MeasuredTrial),
     ) -> Result<DrillSample, Error> {
         let seeds = settings.seeds;
@@ -77,7 +81,7 @@ impl DrillSample {
             for &(position, ref trial) in positions {
                 settings.check_interrupt()?;
                 let seed = FIRST_SEED + done;
-                let measured = trials::measure(trial, seed)?;
+                let measured = measure(trial, seed)?;
                 for run in &measured.runs {
                     events += work_of_run(&trial.plan, trial.version, &run.report);
                 }
@@ -103,6 +107,18 @@ impl DrillSample {
 
     pub(crate) fn worst(&self) -> Option<FailoverFigures> {
         FailoverFigures::worst_of(self.runs.iter().map(|run| &run.harm))
+    }
+
+    /// Returns the index of the first run that has the most of a `kind` of harm.
+    pub(crate) fn index_of_worst(&self, kind: HarmKind) -> usize {
+        let harms = self.runs.iter().map(|run| &run.harm);
+        let worst = match kind {
+            HarmKind::Loss => {
+                harms.position_min_by_key(|harm| Reverse((harm.loses_old_data, harm.loss())))
+            }
+            HarmKind::Outage => harms.position_min_by_key(|harm| Reverse(harm.outage().severity())),
+        };
+        worst.expect("a drill that fits has a position")
     }
 
     /// Returns the worst figures of each seed, in the order of the seeds.

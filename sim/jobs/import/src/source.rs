@@ -8,9 +8,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use itertools::Itertools;
-use rebound_sim::scenario::validate_document;
+use rebound_sim::scenario::is_node_name;
 use rebound_stored::decode;
-use serde_json::json;
 use wildmatch::WildMatchPattern;
 
 /// The size of the largest input. The stock `valkey.conf` has about 130 KB.
@@ -190,6 +189,5 @@ pub(crate) fn node_name(host: &str, port: &str) -> Option<String> {
         port if host.contains(':') => format!("[{host}]:{port}"),
         port => format!("{host}:{port}"),
     };
-    let scenario = json!({"name": "probe", "nodes": [{"name": name}]});
-    validate_document(&scenario, "").is_ok().then_some(name)
+    is_node_name(&name).then_some(name)
 }

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use rebound_sim::results::RunReport;
+use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
@@ -16,8 +16,10 @@ use crate::seeds::Seeds;
 /// The events of a sample that has one row. They take about two processor seconds.
 const SAMPLE_EVENTS: u64 = 20_000_000;
 const MAX_SEEDS: u64 = 1_000;
-/// The seeds that measure the cost of a run.
+/// The runs that measure the cost of a run. Several rows share them, but each has at least one.
 const PROBE_SEEDS: u64 = 4;
+/// Chance does not explain that this many seeds lose a finding, and none gains it.
+const CONCLUSIVE_SEEDS: usize = 6;
 /// The events that take as long as one virtual second of one real process.
 const EVENTS_PER_REAL_SECOND: u64 = 4_000;
 
@@ -61,18 +63,43 @@ impl SampleBudget {
             return None;
         }
 
+        let probes = PROBE_SEEDS.div_ceil(rows.len().max(1) as u64);
         let mut events = 0;
         for &(plan, version) in rows {
-            for seed in 0..PROBE_SEEDS {
+            for seed in 0..probes {
                 // The job repeats this run, and then reports its error.
                 let run = RunSpec::new(Arc::clone(plan), version, seed).run(&mut NoTrace);
                 events += run.ok()?.events;
-                if events / PROBE_SEEDS > budget / self.min_seeds.max(1) {
+                if events / probes > budget / self.min_seeds.max(1) {
                     return None;
                 }
             }
         }
-        Some(budget * PROBE_SEEDS / events.max(1))
+        Some(budget * probes / events.max(1))
+    }
+
+    /// Returns the first quarter of a comparison's `sample`, if each of its `baselines` is flagged
+    /// often enough there to confirm a cure. Otherwise it returns the whole.
+    pub fn shorten<'a>(
+        sample: Seeds,
+        min_seeds: u64,
+        baselines: impl IntoIterator<Item = (&'a Arc<Plan>, &'static Behaviour)>,
+    ) -> Seeds {
+        let quarter = Seeds(0..min_seeds.max(sample.count() / 40 * 10));
+        let is_often_flagged = |(plan, version): (&Arc<Plan>, &'static Behaviour)| {
+            let is_flagged = |seed: &u64| {
+                let run = RunSpec::new(Arc::clone(plan), version, *seed).run(&mut NoTrace);
+                run.is_ok_and(|run| run.verdict == Verdict::Flagged)
+            };
+            let flagged = quarter.0.clone().filter(is_flagged);
+            flagged.take(CONCLUSIVE_SEEDS).count() == CONCLUSIVE_SEEDS
+        };
+
+        if quarter.count() < sample.count() && baselines.into_iter().all(is_often_flagged) {
+            quarter
+        } else {
+            sample
+        }
     }
 }
 

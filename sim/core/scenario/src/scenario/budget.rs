@@ -193,3 +193,24 @@ fn per_second_at(interval: Duration) -> u64 {
 fn round_down(value: u64, unit: u64) -> u64 {
     value / unit * unit
 }
+
+/// The cost of a run to a search. Its unit is one event of a small deployment, because a limit on time
+/// would make a report depend on the machine.
+impl Plan {
+    /// Returns the cost of one event. The messages and the cron of a cluster grow with its nodes.
+    pub fn event_weight(&self) -> u64 {
+        const NODES_PER_UNIT: u64 = 30;
+        match self.cluster {
+            Some(_) => 1 + self.nodes.len() as u64 / NODES_PER_UNIT,
+            None => 1,
+        }
+    }
+
+    /// Returns the cost of a run with this many `events`, including its plan, world and report.
+    pub fn work_of(&self, events: u64) -> u64 {
+        const MIN_PREPARATION: u64 = 2_000;
+        const PREPARATION_PER_STEP: u64 = 20;
+        let preparation = PREPARATION_PER_STEP * self.timeline.len() as u64;
+        events * self.event_weight() + preparation.max(MIN_PREPARATION)
+    }
+}

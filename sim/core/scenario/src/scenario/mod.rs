@@ -109,11 +109,13 @@ pub use rebound_server::text::{
 pub use removal::Removal;
 pub use replay_command::{replay_command, scenario_arguments};
 pub use reshard::{Resharding, describe_slot_ranges};
-pub use resolve::{MAX_NODES, can_send, default_preset, is_access_setting, server_config_refusal};
+pub use resolve::{
+    MAX_NODES, can_send, default_preset, is_access_setting, is_node_name, server_config_refusal,
+};
 pub use schema::schema;
 pub use server_expectation::ServerExpectation;
 pub use syntax::ManifestNode;
-pub use syntax::{SCENARIO_EXTENSIONS, is_unrelated_yaml, position_of, resembles_scenario};
+pub use syntax::{SCENARIO_EXTENSIONS, ValuePositions, is_unrelated_yaml, resembles_scenario};
 pub use zones::{ZoneId, ZoneLayout};
 
 #[cfg(test)]

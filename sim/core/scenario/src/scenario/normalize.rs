@@ -3,6 +3,8 @@
 //! It begins with the migration of stored scenarios. Everything after this step, including stored
 //! copies of the document, sees only canonical keys and values, and no password.
 
+use std::sync::LazyLock;
+
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -182,7 +184,7 @@ impl NormalizationResult {
         };
 
         let path = join(path, "config");
-        let defaults = fields_of(&Config::default());
+        let defaults = &*DEFAULT_SETTINGS;
         for written in config.keys().cloned().collect::<Vec<_>>() {
             let key = setting_name(&written);
             let parameter = Parameter::ALL
@@ -262,6 +264,8 @@ pub fn setting_name(written: &str) -> String {
     name.replace("slave", "replica")
         .replace("master", "primary")
 }
+
+static DEFAULT_SETTINGS: LazyLock<JsonObject> = LazyLock::new(|| fields_of(&Config::default()));
 
 fn fields_of(config: &Config) -> JsonObject {
     let value = serde_json::to_value(config).unwrap_or_default();

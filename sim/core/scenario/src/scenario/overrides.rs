@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::str::FromStr;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use rebound_stored::migrations::scenario::current_name;
 use schemars::JsonSchema;
@@ -23,7 +23,7 @@ use super::passwords::mask_passwords;
 use super::plan::{Plan, SENTINEL};
 use super::programs::NO_SCENARIO;
 use super::programs::held_request::HeldRequest;
-use super::removal::Removal;
+use super::removal::{Removal, remove_steps};
 use super::resolve::{STANDALONE_PRESET, default_preset};
 use super::syntax::plain_scalar;
 use rebound_client::{Policy, Workload};
@@ -148,6 +148,13 @@ impl From<HeldRequest> for ScenarioOverride {
     }
 }
 
+// A search applies hundreds of overrides, and a schema takes long to generate.
+static CONFIG_FIELDS: LazyLock<Vec<String>> = LazyLock::new(field_names::<Config>);
+static POLICY_FIELDS: LazyLock<Vec<String>> = LazyLock::new(field_names::<Policy>);
+static WORKLOAD_FIELDS: LazyLock<Vec<String>> = LazyLock::new(field_names::<Workload>);
+static SENTINEL_FIELDS: LazyLock<Vec<String>> = LazyLock::new(field_names::<SentinelSection>);
+static GROUP_FIELDS: LazyLock<Vec<String>> = LazyLock::new(field_names::<ClientGroupSection>);
+
 /// Returns the names of the fields of `T`.
 fn field_names<T: JsonSchema>() -> Vec<String> {
     let schema = schemars::schema_for!(T).to_value();
@@ -160,7 +167,7 @@ fn sentinel_field(key: &str) -> Option<OverrideField> {
     if SENTINEL_SETTINGS.iter().any(|(name, ..)| *name == key) {
         return Some(OverrideField::Sentinel(key.to_owned()));
     }
-    let is_field = field_names::<SentinelSection>().contains(&field);
+    let is_field = SENTINEL_FIELDS.contains(&field);
     is_field.then_some(OverrideField::Sentinel(field))
 }
 
@@ -168,11 +175,11 @@ fn client_field(key: &str) -> Option<OverrideField> {
     let key = key.replace('-', "_");
     let mut path: Vec<String> = key.split('.').map(str::to_owned).collect();
     path[0] = current_name(&path[0]).to_owned();
-    if path[0] == "preset" || field_names::<Policy>().contains(&path[0]) && path[0] != "readonly" {
+    if path[0] == "preset" || POLICY_FIELDS.contains(&path[0]) && path[0] != "readonly" {
         path.insert(0, "library".to_owned());
-    } else if field_names::<Workload>().contains(&path[0]) {
+    } else if WORKLOAD_FIELDS.contains(&path[0]) {
         path.insert(0, "workload".to_owned());
-    } else if path[0] == "name" || !field_names::<ClientGroupSection>().contains(&path[0]) {
+    } else if path[0] == "name" || !GROUP_FIELDS.contains(&path[0]) {
         return None;
     }
     Some(OverrideField::Client(path))
@@ -261,6 +268,13 @@ impl ScenarioOverride {
         value.parse().ok()
     }
 
+    fn removed_step(&self) -> Option<usize> {
+        match self.removal() {
+            Some(Removal::Step(index)) if self.target.is_none() => Some(index),
+            Some(_) | None => None,
+        }
+    }
+
     fn field(&self) -> OverrideField {
         let key = self.key.as_str();
         if key == Removal::KEY {
@@ -279,7 +293,7 @@ impl ScenarioOverride {
             return sentinel_field(key).unwrap_or(OverrideField::RealServer);
         }
         let setting = setting_name(key).replace('_', "-");
-        if field_names::<Config>().contains(&setting) {
+        if CONFIG_FIELDS.contains(&setting) {
             return OverrideField::Config(setting);
         }
         if current_name(key) == "version" {
@@ -317,12 +331,12 @@ impl ScenarioOverride {
             return None;
         }
         let known = [
-            field_names::<Config>(),
-            field_names::<Policy>(),
-            field_names::<Workload>(),
-            field_names::<SentinelSection>(),
+            &*CONFIG_FIELDS,
+            &*POLICY_FIELDS,
+            &*WORKLOAD_FIELDS,
+            &*SENTINEL_FIELDS,
         ];
-        let mut known: Vec<&str> = known.iter().flatten().map(String::as_str).collect();
+        let mut known: Vec<&str> = known.into_iter().flatten().map(String::as_str).collect();
         known.extend(SENTINEL_SETTINGS.map(|(name, ..)| name));
         known.extend(["version", "rule", "library", "slow-machine", Removal::KEY]);
         known.push(HeldRequest::KEY);
@@ -653,14 +667,20 @@ impl Plan {
         };
 
         let mut document = Value::clone(&self.written);
-        let mut hash = self.hash;
-        for change in overrides {
-            change
-                .apply(&mut document)
-                .map_err(|why| fail(std::slice::from_ref(change), FieldError::new("", why)))?;
-            hash = xxh3_128(format!("{hash:032x} {change}").as_bytes());
+        // A printed command can remove hundreds of steps, so those go in one edit.
+        let removes_step = |change: &ScenarioOverride| change.removed_step().is_some();
+        for group in overrides.chunk_by(|one, next| removes_step(one) && removes_step(next)) {
+            let applied = match group {
+                [change] => change.apply(&mut document),
+                removals => {
+                    let steps = removals.iter().filter_map(ScenarioOverride::removed_step);
+                    remove_steps(&mut document, steps)
+                }
+            };
+            applied.map_err(|why| fail(&group[..1], FieldError::new("", why)))?;
         }
 
+        let hash = self.hash_with(overrides);
         let mut plan =
             validate(&document, &self.path, hash).map_err(|error| fail(overrides, error))?;
         plan.overrides = [&self.overrides, overrides].concat();
@@ -669,6 +689,33 @@ impl Plan {
         Arc::make_mut(&mut plan.document).checks.stale_read.enabled &=
             self.document.checks.stale_read.enabled;
         plan.with_programs_of(self)
+    }
+
+    /// Returns the plan of `--set without=timeline.N` for each of `indices`, for a trial. It may share
+    /// the unchanged scenario's documents, so it is only for running and for its replay command.
+    ///
+    /// # Errors
+    /// If there is no such step, or the other steps need one of these.
+    pub fn without_steps(&self, indices: &[usize]) -> Result<Plan, ScenarioError> {
+        let removals = indices.iter().map(|index| Removal::Step(*index).into());
+        let removals: Vec<ScenarioOverride> = removals.collect();
+        if !indices.iter().all(|index| self.is_step_separable(*index)) {
+            return self.with_overrides(&removals);
+        }
+
+        let mut plan = self.clone();
+        for index in indices {
+            plan.timeline[*index].make_idle();
+        }
+        plan.hash = self.hash_with(&removals);
+        plan.overrides.extend(removals);
+        Ok(plan)
+    }
+
+    fn hash_with(&self, overrides: &[ScenarioOverride]) -> u128 {
+        overrides.iter().fold(self.hash, |hash, change| {
+            xxh3_128(format!("{hash:032x} {change}").as_bytes())
+        })
     }
 
     /// Returns the overrides as text, as reports and checkpoints store them: `KEY=VALUE` for each

@@ -7,11 +7,12 @@ use std::str::FromStr;
 
 use rebound_engine::{ChoiceOverride, RandomChoiceName, RunLimits, Time};
 use rebound_server::text::quoted;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
+use super::action::Action;
 use super::load::validate;
 use super::overrides::ScenarioOverride;
-use super::plan::Plan;
+use super::plan::{Plan, ResetOptions, StepTiming, TimelineStep};
 use super::programs::journal::DelaySelection;
 
 /// The topics of the random choices that lose a segment.
@@ -82,7 +83,7 @@ impl Removal {
     /// Removes the part from a scenario's normalized document, as far as that has it.
     pub(super) fn apply(&self, document: &mut Value) -> Result<(), String> {
         match self {
-            Removal::Step(index) => return remove_step(document, *index),
+            Removal::Step(index) => return remove_steps(document, [*index]),
             Removal::Choice(name) => remove_choices(document, |other| other == name),
             Removal::Loss => remove_choices(document, Removal::is_loss),
             Removal::Delays => {}
@@ -116,34 +117,54 @@ fn objects_at<'d>(
     list.into_iter().flatten().filter_map(Value::as_object_mut)
 }
 
-/// Leaves a step that does nothing, so that the others keep their indices and their sequences.
-fn remove_step(document: &mut Value, index: usize) -> Result<(), String> {
+/// Leaves steps that do nothing, so that the others keep their indices and their sequences.
+pub(super) fn remove_steps(
+    document: &mut Value,
+    indices: impl IntoIterator<Item = usize>,
+) -> Result<(), String> {
     let limits = limits_of(document);
-    let count = objects_at(document, "/timeline").count();
-    let Some(step) = objects_at(document, "/timeline").nth(index) else {
-        return Err(match count.checked_sub(1) {
-            Some(last) => {
-                format!("there is no step {index}: expected timeline.0 to timeline.{last}")
-            }
-            None => "the scenario has no steps".to_owned(),
-        });
-    };
+    let mut steps: Vec<_> = objects_at(document, "/timeline").collect();
+    let count = steps.len();
+    for index in indices {
+        let Some(step) = steps.get_mut(index) else {
+            return Err(match count.checked_sub(1) {
+                Some(last) => {
+                    format!("there is no step {index}: expected timeline.0 to timeline.{last}")
+                }
+                None => "the scenario has no steps".to_owned(),
+            });
+        };
 
-    // A removed step must not hold up its sequence by waiting for the effect of another.
-    step.remove("wait_for");
-    step.remove("do");
-    step.insert("may_fail".to_owned(), true.into());
+        // A removed step must not hold up its sequence by waiting for the effect of another.
+        step.remove("wait_for");
+        step.remove("do");
+        step.insert("may_fail".to_owned(), true.into());
+    }
 
     // The default phases follow the faults. A shorter run could lack a finding for that reason alone.
     if let Some(before) = limits
         && let Some(after) = limits_of(document)
         && (after.heal_at != before.heal_at || after.load_until != before.load_until)
     {
-        let text = |time: Time| Value::from(time.since(Time::ZERO).to_string());
-        document["phases"]["faults_until"] = text(before.heal_at);
-        document["phases"]["load_until"] = text(before.load_until);
+        document["phases"] = json!({
+            "faults_until": before.heal_at.since(Time::ZERO),
+            "load_until": before.load_until.since(Time::ZERO),
+            "settle_within": before.deadline.since(before.load_until),
+        });
     }
     Ok(())
+}
+
+impl TimelineStep {
+    /// Makes the change of [`remove_steps`] to a resolved step.
+    pub(super) fn make_idle(&mut self) {
+        if let StepTiming::Then(wait) = &mut self.occasion {
+            *wait = None;
+        }
+        self.action = Action::Wait;
+        self.may_fail = true;
+        self.reset = ResetOptions::default();
+    }
 }
 
 fn limits_of(document: &Value) -> Option<RunLimits> {
@@ -174,6 +195,19 @@ fn remove_own_versions(document: &mut Value) {
 }
 
 impl Plan {
+    /// Returns whether no other part of the plan depends on the step at `index`. Some actions add
+    /// addresses or raw commands, and a program's request resolves the timeline again.
+    pub(super) fn is_step_separable(&self, index: usize) -> bool {
+        let Some(step) = self.timeline.get(index) else {
+            return false;
+        };
+        let extends_plan = matches!(
+            step.action,
+            Action::RestartWith(..) | Action::Send(..) | Action::Exercise(..)
+        );
+        !extends_plan && self.request_names.is_empty() && self.removed_steps.is_empty()
+    }
+
     /// Returns the exceptions that the plan's overrides make to a seed or a schedule.
     pub fn choice_overrides(&self) -> Vec<ChoiceOverride> {
         let removals = self.overrides.iter().filter_map(ScenarioOverride::removal);
@@ -184,7 +218,7 @@ impl Plan {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::{Action, parse};
+    use crate::scenario::parse;
 
     const SCENARIO: &str = "
 name: upgrade

@@ -31,8 +31,8 @@ use crate::symptom::HarmSymptoms;
 use crate::table::PROGRAM_CHANGE;
 use diagnosis::DiagnosedRun;
 
-/// The events that the reruns of one search may have together, which take about two processor
-/// seconds. A limit on time would make the report depend on the machine.
+/// The [work](rebound_sim::scenario::Plan::work_of) of all reruns of one search, which takes about
+/// two processor seconds.
 pub const EVENT_BUDGET: u64 = 4_400_000;
 
 /// The fewest runs that a search needs. Half of its budget is for the screening, which runs a seed
@@ -78,7 +78,7 @@ impl<'a> FlaggedRun<'a> {
             let reason = "Reruns of real processes take too long.";
             return Ok(Some(self.without_reruns(worst, reason)));
         }
-        if MIN_RUNS * reruns::cost(self.report) > budget {
+        if MIN_RUNS * self.case.plan.work_of(self.report.events) > budget {
             return Ok(Some(self.without_reruns(worst, OVER_BUDGET)));
         }
 

@@ -15,9 +15,6 @@ use super::pairs::{PairedRuns, RunPair};
 use crate::adverse::AdverseFault;
 use crate::change::{Change, ChangeId, ChangeSet};
 
-/// To build a world and its report costs about as much as this many events.
-const SETUP_EVENTS: u64 = 2_000;
-
 /// The explanation of an outage costs about as much as this many runs.
 const RUNS_PER_EXPLANATION: u64 = 3;
 
@@ -100,11 +97,6 @@ pub trait RunExecutor {
     fn explain(&self, run: &PlannedRun) -> Result<Vec<ExplainedOutage>, Self::Error>;
 }
 
-/// Returns the share of a budget that a run takes.
-pub(super) fn cost(report: &RunReport) -> u64 {
-    report.events + SETUP_EVENTS
-}
-
 /// A run's changes, and its seed.
 type RerunKey = (Vec<ChangeId>, u64);
 
@@ -119,6 +111,8 @@ pub struct Reruns<'x, X> {
     estimate: u64,
     /// True if a run was left out for want of budget.
     pub is_exhausted: bool,
+    /// The scenario with each set of changes, or `None` if that is invalid.
+    plans: BTreeMap<Vec<ChangeId>, Option<(Arc<Plan>, &'static Behaviour)>>,
     runs: BTreeMap<RerunKey, Option<Rerun>>,
     /// The runs without any step or fault.
     healthy_runs: BTreeMap<RerunKey, Option<Rerun>>,
@@ -141,6 +135,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
             budget: None,
             estimate: 0,
             is_exhausted: false,
+            plans: BTreeMap::new(),
             runs: BTreeMap::new(),
             healthy_runs: BTreeMap::new(),
             outages: BTreeMap::new(),
@@ -151,7 +146,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
     /// Sets a budget of events. The unchanged run had `report` and `outages`.
     pub fn limit(&mut self, budget: u64, report: &RunReport, outages: &[ExplainedOutage]) {
         self.budget = Some(budget);
-        self.estimate = cost(report);
+        self.estimate = self.case.plan.work_of(report.events);
         self.outages
             .insert(key(&[], self.case.seed), outages.to_vec());
     }
@@ -172,11 +167,12 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
     }
 
     /// Returns the run of `seed` with `changes`, unless they are invalid.
-    pub fn changed(&self, changes: &[Change], seed: u64) -> Option<PlannedRun> {
+    pub fn changed(&mut self, changes: &[Change], seed: u64) -> Option<PlannedRun> {
         let mut case = self.case.clone();
         if !changes.is_empty() {
-            let change = ChangeSet::new(changes, &case.plan)?;
-            (case.plan, case.version) = change.apply(&case.plan, case.version)?;
+            let apply = || ChangeSet::new(changes, &case.plan)?.apply(&case.plan, case.version);
+            let ids = changes.iter().map(Change::id).collect();
+            (case.plan, case.version) = self.plans.entry(ids).or_insert_with(apply).clone()?;
         }
 
         if seed != case.seed {
@@ -211,20 +207,22 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
             return Ok(None);
         }
         // Another seed, or a change, can make a run any number of times as long.
-        let is_limited = allowance < case.plan.limits.max_events;
+        let max_events = allowance / case.plan.event_weight();
+        let is_limited = self.budget.is_some() && max_events < case.plan.limits.max_events;
         if is_limited {
-            Arc::make_mut(&mut case.plan).limits.max_events = allowance;
+            Arc::make_mut(&mut case.plan).limits.max_events = max_events;
         }
 
         let rerun = self.executor.execute(&case)?;
         if let Some(Rerun { report, .. }) = &rerun {
-            self.spend(cost(report));
+            let work = case.plan.work_of(report.events);
+            self.spend(work);
             if is_limited && report.stopped.is_some() {
                 self.is_exhausted = true;
                 return Ok(None);
             }
             if changes.is_empty() {
-                self.estimate = cost(report);
+                self.estimate = work;
             }
         }
         self.runs.insert(key, rerun.clone());
@@ -381,7 +379,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
         let Some((rerun, case)) = rerun.zip(self.changed(changes, seed)) else {
             return Ok(Vec::new());
         };
-        let events = RUNS_PER_EXPLANATION * cost(&rerun.report);
+        let events = RUNS_PER_EXPLANATION * case.plan.work_of(rerun.report.events);
         if self.remaining().saturating_sub(reserve) < events {
             self.is_exhausted = true;
             return Ok(Vec::new());

@@ -248,8 +248,9 @@ fn the_reruns_stay_within_their_budget() {
     let case = planned(text);
     let report = execute(&case).report;
 
+    let work = case.plan.work_of(report.events);
     let mut reruns = Reruns::new(&ModelExecutor, case);
-    reruns.limit(reruns::cost(&report) * 7 / 2, &report, &[]);
+    reruns.limit(work * 7 / 2, &report, &[]);
     let executed = (0..10).filter(|seed| reruns.run(&[], *seed, 0).unwrap().is_some());
     assert_eq!(executed.count(), 3);
     assert!(reruns.is_exhausted);
@@ -353,7 +354,10 @@ phases: {load_until: 8s}";
 
     for (budget, status) in [
         (0, FixStatus::NotRun),
-        (7 * reruns::cost(&report), FixStatus::Unconfirmed),
+        (
+            7 * flagged.case.plan.work_of(report.events),
+            FixStatus::Unconfirmed,
+        ),
         (EVENT_BUDGET, FixStatus::Confirmed),
     ] {
         let fix = flagged.fix(&ModelExecutor, budget).unwrap().unwrap();

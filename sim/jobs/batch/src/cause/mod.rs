@@ -125,6 +125,7 @@ pub fn cause(
     (report.choices, report.needed_choices) =
         test_choices(&variations, finding, &decided, report.losses.as_ref())?;
 
+    report.needed_rule = variations.needed_rule()?;
     report.steps = steps.iter().map(summarize_step).collect();
     for step in steps {
         if step.without == Recurrence::Same {
@@ -265,7 +266,7 @@ fn ablate_steps(
             at_ns: times.0.get(&removal.index).map(|at| at.nanos()),
             words: describe_step(&timeline[removal.index], previous),
             without: removal.without,
-            command: variations.command(&removal.run),
+            command: variations.with_schedule(removal.command),
         });
     }
 

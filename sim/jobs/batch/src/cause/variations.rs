@@ -10,6 +10,7 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 use rebound_trial::paired::EvidenceGap;
 
+use super::report::NeededEvent;
 use crate::counterfactual::{Counterfactual, RerunFate};
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
@@ -85,11 +86,36 @@ impl RootCauseRerunner<'_> {
         Ok(judged.map(|fate| Some(fate?.recurrence)).collect())
     }
 
+    /// Returns the stated rule, if the finding disappears or changes without it.
+    pub(super) fn needed_rule(&self) -> Result<Option<NeededEvent>, Error> {
+        let Some(rule) = self.case.plan.stated_rule() else {
+            return Ok(None);
+        };
+        let removal = self.case.plan.rule_removal().into_iter();
+        let overrides = removal.map(|(key, value)| format!("{key}={value}").parse());
+        let overrides: Vec<_> = overrides.collect::<Result<_, _>>().map_err(Error::Input)?;
+
+        let run = Counterfactual::with(self.case, &overrides)?;
+        let fate = run.fate(&self.wanted, &self.gaps)?;
+        let fate = fate.filter(|fate| fate.is_judged && fate.recurrence != Recurrence::Same);
+        Ok(fate.map(|fate| NeededEvent {
+            at_ns: None,
+            words: rule.to_string(),
+            without: fate.recurrence,
+            command: self.command(&run),
+        }))
+    }
+
     /// Returns the command that executes `run`.
     pub(super) fn command(&self, run: &Counterfactual) -> String {
+        self.with_schedule(run.command())
+    }
+
+    /// Completes the [command](Counterfactual::command) of a changed run.
+    pub(super) fn with_schedule(&self, command: String) -> String {
         match self.schedule_file {
-            Some(path) => format!("{} --schedule {}", run.command(), shell_path(path)),
-            None => run.command(),
+            Some(path) => format!("{command} --schedule {}", shell_path(path)),
+            None => command,
         }
     }
 }

@@ -365,6 +365,12 @@ impl RegressionEntry {
         self.set.iter().map(parse).collect()
     }
 
+    /// Returns a key that is equal for entries with the same plan.
+    pub(super) fn plan_inputs(&self) -> impl Ord {
+        let model = self.other_model_error();
+        (&self.scenario, &self.set, &self.version, model)
+    }
+
     /// Returns `plan` with the defaults under which the seed was kept.
     pub(crate) fn with_its_defaults(&self, plan: Plan) -> Plan {
         let model = self

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use rebound_sim::scenario::{ScenarioError, position_of};
+use rebound_sim::scenario::{ScenarioError, ValuePositions};
 
 /// A file, and optionally a position in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,11 +31,11 @@ impl FileLocation {
         }
     }
 
-    /// Returns the location of the value at `path`, such as `expect[2]`, in a file whose text is
-    /// `json`. Falls back to the whole file if there is no such value.
-    pub fn inside(file: &Path, json: Option<&str>, path: &str) -> FileLocation {
+    /// Returns the location of the value at `path`, such as `expect[2]`, in a file that has these
+    /// `positions`. Without them, it is that of the whole file.
+    pub fn inside(file: &Path, positions: Option<&ValuePositions>, path: &str) -> FileLocation {
         FileLocation {
-            position: json.and_then(|json| position_of(json, path)),
+            position: positions.map(|positions| positions.of(path)),
             ..FileLocation::of(file)
         }
     }
@@ -58,7 +58,8 @@ mod tests {
     #[test]
     fn a_path_gives_its_line_and_column() {
         let file = Path::new("a.json");
-        let found = FileLocation::inside(file, Some("{\n\"expect\": [1,\n2]}"), "expect[1]");
+        let positions = ValuePositions::parse("{\n\"expect\": [1,\n2]}".to_owned());
+        let found = FileLocation::inside(file, positions.as_ref(), "expect[1]");
         assert_eq!(found.position, Some((3, 1)));
     }
 }

@@ -1,12 +1,14 @@
 //! Discovery of check tasks: the entries of the regression file, then the scenarios' expectations.
 
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{
-    Plan, SCENARIO_EXTENSIONS, ServerExpectation, is_unrelated_yaml, load, load_with_all_errors,
-    quoted, read_text, version_named,
+    Plan, SCENARIO_EXTENSIONS, ServerExpectation, ValuePositions, is_unrelated_yaml, load,
+    load_with_all_errors, quoted, read_text, version_named,
 };
 use rebound_sim::valkey::Behaviour;
 
@@ -211,7 +213,9 @@ fn regression_tasks<'e>(
     problems: &mut InputFileErrors,
 ) -> Vec<PinnedTask> {
     let file = regression_file(folder);
-    let json = files::read_text(&file).ok();
+    let positions = files::read_text(&file).ok().and_then(ValuePositions::parse);
+    // Most entries are further seeds of one plan.
+    let mut plans = BTreeMap::new();
     let mut items = Vec::new();
     for (number, regression) in regressions {
         let path = folder.join(&regression.scenario);
@@ -228,30 +232,34 @@ fn regression_tasks<'e>(
         // entry is what needs fixing.
         let field_error = |field: &str, why: String| {
             let path = format!("{entry}.{field}");
-            let location = FileLocation::inside(&file, json.as_deref(), &path);
+            let location = FileLocation::inside(&file, positions.as_ref(), &path);
             let error = Error::Input(format!("{location}: {path}: {why}"));
             (location, error)
         };
 
-        let loaded = match subject.load_built_in(folder, regression.scenario.as_ref()) {
-            Some(plan) => Ok(plan),
-            None => load_scenario(&path),
-        };
-        let plan = loaded.map_err(|(location, error)| {
-            if files.contains(&path) {
-                (location, error)
-            } else {
-                field_error("scenario", error.to_string())
-            }
-        });
-        let plan = plan.and_then(|plan| {
+        let load_plan = || {
+            let loaded = match subject.load_built_in(folder, regression.scenario.as_ref()) {
+                Some(plan) => Ok(plan),
+                None => load_scenario(&path),
+            };
+            let plan = loaded.map_err(|(location, error)| {
+                if files.contains(&path) {
+                    (location, error)
+                } else {
+                    field_error("scenario", error.to_string())
+                }
+            })?;
             let changed = regression
                 .overrides()
                 .and_then(|overrides| Ok(plan.with_overrides(&overrides)?));
             changed
                 .map(|plan| Arc::new(regression.with_its_defaults(plan)))
                 .map_err(|error| field_error("set", error.to_string()))
-        });
+        };
+        let plan = match plans.entry(regression.plan_inputs()) {
+            Entry::Occupied(known) => Ok(Arc::clone(known.get())),
+            Entry::Vacant(place) => load_plan().map(|plan| Arc::clone(place.insert(plan))),
+        };
 
         let seed = regression.seed.parse().map_err(|_| {
             let found = quoted(&regression.seed);
@@ -285,7 +293,7 @@ fn regression_tasks<'e>(
                 version: version.unwrap_or(plan.version),
                 plan,
                 what: RegressionTaskKind::Seed(seed, regression.findings.clone()),
-                location: FileLocation::inside(&file, json.as_deref(), &entry),
+                location: FileLocation::inside(&file, positions.as_ref(), &entry),
             };
             items.push(PinnedTask {
                 entry: number,
@@ -314,10 +322,10 @@ fn expectation_tasks(
         }
     };
 
-    let json = read_text(path).ok();
+    let positions = read_text(path).ok().and_then(ValuePositions::parse);
     let mut items = Vec::new();
     for (number, expectation) in plan.expect.iter().enumerate() {
-        let location = FileLocation::inside(path, json.as_deref(), &format!("expect[{number}]"));
+        let location = FileLocation::inside(path, positions.as_ref(), &format!("expect[{number}]"));
         // An expectation of real servers has no behaviour until the servers are known.
         let placeholder = expectation.versions.is_empty().then_some(&plan.version);
         let versions = expectation.versions.iter().chain(placeholder);

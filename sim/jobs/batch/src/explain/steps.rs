@@ -1,6 +1,6 @@
 //! Finds the timeline steps that a finding depends on, by repeating the run without them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_sim::results::{Finding, FindingIdentity, Recurrence, RunReport};
@@ -18,12 +18,21 @@ use crate::run_spec::RunSpec;
 /// The number of causes whose steps are sought, the most harmful first.
 const CAUSES: usize = 2;
 
-/// The events that all further runs may have together, on the model and on real servers. Each takes
-/// about two seconds. A limit on time would make the report depend on the machine.
+/// The work of all further runs together, on the model and on real servers. Each takes about two
+/// seconds.
 const EVENT_BUDGETS: [u64; 2] = [4_000_000, 40_000];
 
-/// The start of real servers costs as much as this many events.
-const REAL_START_EVENTS: u64 = 3_000;
+/// The start of real servers adds as much work as this many events.
+const REAL_START_EVENTS: u64 = 1_000;
+
+/// The most further runs, unless more of them fit into [`UNNOTICED_EVENTS`].
+const MAX_RERUNS: u64 = 24;
+
+/// The work that takes about a quarter of a second on the model.
+const UNNOTICED_EVENTS: u64 = 1_000_000;
+
+/// The search does not begin without runs for this many steps, or for all if there are fewer.
+const MIN_RERUNS: usize = 8;
 
 /// The runs of a scenario with subsets of its steps.
 struct StepSubsets<'a> {
@@ -43,9 +52,12 @@ impl StepSubsets<'_> {
         (self.reports.len() + runs) as u64 <= self.affordable
     }
 
+    fn can_try(&self, steps: &[usize]) -> bool {
+        self.reports.contains_key(steps) || self.can_afford(1)
+    }
+
     fn with_only(&self, steps: &[usize]) -> Option<Counterfactual> {
-        let others = self.all().into_iter().filter(|step| !steps.contains(step));
-        Counterfactual::without_steps(self.case, others)
+        Counterfactual::without_steps(self.case, &without(&self.all(), steps))
     }
 
     /// Returns the fate of the finding in the run with only `steps`, or `None` if that cannot run.
@@ -63,11 +75,12 @@ impl StepSubsets<'_> {
     }
 
     /// Returns a small set of steps with which the run has the finding, which is about `node`.
+    /// Returns `None` if the budget ends first.
     fn sufficient(
         &mut self,
         finding: &FindingIdentity,
         node: Option<NodeId>,
-    ) -> Result<Vec<usize>, Error> {
+    ) -> Result<Option<Vec<usize>>, Error> {
         // Steps go one after another, so that of two which are each enough, one stays. That should
         // be the one in the finding's own shard, and otherwise the earlier one.
         let plan = &self.case.plan;
@@ -79,11 +92,24 @@ impl StepSubsets<'_> {
         let (own, others): (Vec<_>, Vec<_>) =
             self.all().into_iter().rev().partition(is_in_own_shard);
 
+        let order = [others, own].concat();
+
+        // Many steps go in groups, and a group that the finding needs is halved.
+        let count = order.len();
+        let is_short = count as u64 <= MAX_RERUNS && self.can_afford(2 * count);
+        let width = if is_short { 1 } else { count.div_ceil(2) };
+        let mut groups: Vec<&[usize]> = order.chunks(width).rev().collect();
+
         let mut steps = self.all();
-        for index in others.into_iter().chain(own) {
-            let fewer = without(&steps, index);
+        while let Some(group) = groups.pop() {
+            let fewer = without(&steps, group);
+            if !self.can_try(&fewer) {
+                return Ok(None);
+            }
             if self.fate(finding, &fewer)? == Some(Recurrence::Same) {
                 steps = fewer;
+            } else if group.len() > 1 {
+                groups.extend(group.chunks(group.len().div_ceil(2)).rev());
             }
         }
 
@@ -97,7 +123,7 @@ impl StepSubsets<'_> {
                 index += 1;
             }
         }
-        Ok(steps)
+        Ok(Some(steps))
     }
 
     /// Returns those of `steps` without which the whole scenario lacks the finding's cause.
@@ -108,9 +134,8 @@ impl StepSubsets<'_> {
     ) -> Result<Vec<NecessaryStep>, Error> {
         let mut necessary = Vec::new();
         for &step in steps {
-            let others = without(&self.all(), step);
-            let is_affordable = self.reports.contains_key(&others) || self.can_afford(1);
-            if is_affordable
+            let others = without(&self.all(), &[step]);
+            if self.can_try(&others)
                 && self.fate(finding, &others)? == Some(Recurrence::Gone)
                 && let Some(run) = self.with_only(&others)
             {
@@ -122,15 +147,16 @@ impl StepSubsets<'_> {
     }
 }
 
-fn without(steps: &[usize], removed: usize) -> Vec<usize> {
-    let others = steps.iter().copied().filter(|step| *step != removed);
+fn without(steps: &[usize], removed: &[usize]) -> Vec<usize> {
+    let removed: BTreeSet<&usize> = removed.iter().collect();
+    let others = steps.iter().copied().filter(|step| !removed.contains(step));
     others.collect()
 }
 
 /// The run without one timeline step.
 pub(crate) struct StepRemoval {
     pub(crate) index: usize,
-    pub(crate) run: Counterfactual,
+    pub(crate) command: String,
     pub(crate) without: Recurrence,
 }
 
@@ -145,38 +171,41 @@ pub(crate) fn remove_each_step(
     finding: &Finding,
     threads: usize,
 ) -> Result<Vec<StepRemoval>, Error> {
-    let indices = 0..case.plan.document.timeline.len();
-    let runs: Vec<_> = indices
-        .filter_map(|index| Some((index, Counterfactual::without_steps(case, [index])?)))
-        .collect();
     let wanted = FindingIdentity::of(finding);
     let gaps = evidence_gaps(report);
+    // Each plan is as large as the timeline, so it lives only for its own run.
+    let try_without = |index: usize| {
+        let Some(run) = Counterfactual::without_steps(case, &[index]) else {
+            return Ok::<_, Error>(None);
+        };
+        let fate = run.fate(&wanted, &gaps)?;
+        Ok(fate.map(|fate| (index, run.command(), fate)))
+    };
     let pool = Pool::new(threads, ResultOrder::OfJobs);
-    let fates = pool.map(&runs, |(_, run)| run.fate(&wanted, &gaps))?;
+    let fates = pool.map(0..case.plan.document.timeline.len(), try_without)?;
 
     // The removal of a step can stall a sequence, so that the step behind the finding never runs.
     // Such a step is needed only if the finding does not occur without that whole part either.
     let mut sufficient = Vec::new();
-    if fates.iter().flatten().any(|fate| !fate.is_judged) {
+    if fates.iter().flatten().any(|(.., fate)| !fate.is_judged) {
         let mut subsets = StepSubsets {
             case,
             affordable: u64::MAX,
             reports: BTreeMap::new(),
         };
         let node = finding.data.as_ref().and_then(|data| data.node);
-        sufficient = subsets.sufficient(&FindingIdentity::of_mechanism(finding), node)?;
+        let mechanism = FindingIdentity::of_mechanism(finding);
+        sufficient = subsets.sufficient(&mechanism, node)?.unwrap_or_default();
     }
 
-    let removals = runs
+    let removals = fates
         .into_iter()
-        .zip(fates)
-        .filter_map(|((index, run), fate)| {
-            let fate = fate.filter(|fate| fate.is_judged || sufficient.contains(&index))?;
-            Some(StepRemoval {
-                index,
-                run,
-                without: fate.recurrence,
-            })
+        .flatten()
+        .filter(|(index, _, fate)| fate.is_judged || sufficient.contains(index))
+        .map(|(index, command, fate)| StepRemoval {
+            index,
+            command,
+            without: fate.recurrence,
         });
     Ok(removals.collect())
 }
@@ -196,11 +225,12 @@ pub(super) fn required_steps(
     }
 
     let is_real = case.version.binaries().is_some();
-    let cost = report.events + u64::from(is_real) * REAL_START_EVENTS;
+    let cost = case.plan.work_of(report.events) + u64::from(is_real) * REAL_START_EVENTS;
+    let most_reruns = MAX_RERUNS.max(UNNOTICED_EVENTS / cost);
     let by_seed = RunSpec::new(Arc::clone(&case.plan), case.version, case.seed);
     let mut subsets = StepSubsets {
         case: &by_seed,
-        affordable: EVENT_BUDGETS[usize::from(is_real)] / cost.max(1),
+        affordable: most_reruns.min(EVENT_BUDGETS[usize::from(is_real)] / cost),
         reports: BTreeMap::new(),
     };
 
@@ -214,13 +244,16 @@ pub(super) fn required_steps(
     let mut all = Vec::new();
     for group in report.by_cause().iter().take(CAUSES) {
         let finding = group.worst_first()[0];
-        if count == 0 || !subsets.can_afford(count) || finding.check.is_inconclusive() {
+        let is_affordable = subsets.can_afford(count.min(MIN_RERUNS));
+        if count == 0 || !is_affordable || finding.check.is_inconclusive() {
             break;
         }
 
         let identity = FindingIdentity::of_mechanism(finding);
         let node = finding.data.as_ref().and_then(|data| data.node);
-        let steps = subsets.sufficient(&identity, node)?;
+        let Some(steps) = subsets.sufficient(&identity, node)? else {
+            break;
+        };
         all.push(RequiredSteps {
             check: finding.check,
             cause: finding.cause.clone(),

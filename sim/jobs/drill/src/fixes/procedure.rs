@@ -128,10 +128,7 @@ fn compare(
         after: None,
         helped_by: Vec::new(),
     };
-    let harm_with = |count: usize| -> Result<Option<FailoverFigures>, Error> {
-        let changed = runs.row_with_only(row.failover, &plain[..count])?;
-        Ok(changed.and_then(|changed| changed.harm().cloned()))
-    };
+    let harm_with = |count: usize| runs.harm_with_only(row.failover, &plain[..count]);
 
     let Some(mut previous) = row.whole_harm().cloned() else {
         return Ok(fixed);

@@ -1,20 +1,23 @@
-//! Runs changed drills, each scenario and seed only once.
+//! Builds and runs changed drills, each scenario and seed only once.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use rebound_advice::change::{Change, ChangeId};
+use rebound_advice::rule::HarmKind;
 use rebound_batch::Error;
+use rebound_batch::trials::{measure, measure_unexplained};
 use rebound_import::changes::variations_of;
 use rebound_import::drill::approximate;
 use rebound_import::variation::Variation;
 use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
-use rebound_trial::measure::Trial;
+use rebound_trial::measure::{MeasuredTrial, Trial};
 
 use crate::outcome::DrillOutcome;
 use crate::rehearsal::{Rehearsal, thin_out};
-use rebound_advice::change::Change;
+use crate::sample::DrillSample;
 
 /// One run of a drill under a light load on the model.
 #[derive(Clone)]
@@ -27,32 +30,74 @@ pub(crate) struct ScreeningCase {
     pub extreme: Option<(&'static str, Variation)>,
 }
 
+impl ScreeningCase {
+    pub(crate) fn as_assumed(&self) -> ScreeningCase {
+        ScreeningCase {
+            extreme: None,
+            ..*self
+        }
+    }
+}
+
+/// The inputs of a changed drill's scenario.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ScenarioKey {
+    drill: &'static str,
+    /// `None` for all positions.
+    position: Option<usize>,
+    extreme: Option<String>,
+    changes: Vec<ChangeId>,
+}
+
+impl ScenarioKey {
+    fn new(drill: FailoverKind, changes: &[Change]) -> ScenarioKey {
+        ScenarioKey {
+            drill: drill.name(),
+            position: None,
+            extreme: None,
+            changes: changes.iter().map(Change::id).collect(),
+        }
+    }
+}
+
+/// The trial of each position of a drill.
+type PositionTrials = Vec<(usize, Trial)>;
+
 /// The runs of a search. Each has the `earlier` changes, and then those that the caller passes.
 pub(crate) struct AdviceRuns<'a> {
     pub rehearsal: &'a Rehearsal<'a>,
     /// The recommended changes, in the order of their numbers.
     pub earlier: Vec<Change>,
+    /// The unchanged drills, by the hashes of their positions.
+    table: BTreeMap<Vec<u128>, &'a DrillOutcome>,
+    light_trials: Memo<ScenarioKey, Option<Trial>>,
+    positions: Memo<ScenarioKey, Option<PositionTrials>>,
     /// The answers of single runs, by the scenario's hash and the seed's offset.
-    answers: Mutex<BTreeMap<(u128, u64), Option<FailoverFigures>>>,
-    /// Whole drills, by the hashes of their positions.
-    rows: Mutex<BTreeMap<Vec<u128>, Option<Arc<DrillOutcome>>>>,
+    answers: Memo<(u128, u64), Result<Option<FailoverFigures>, Error>>,
+    /// The answers of whole drills, by the hashes of their positions.
+    samples: Memo<Vec<u128>, Result<Option<DrillSample>, Error>>,
+    /// The rows of changed drills, by the hashes of their positions and the explained run's index.
+    rows: Memo<(Vec<u128>, usize), Result<DrillOutcome, Error>>,
 }
 
 impl<'a> AdviceRuns<'a> {
-    pub(crate) fn new(rehearsal: &'a Rehearsal<'a>, table: &[DrillOutcome]) -> Self {
-        let mut rows = BTreeMap::new();
-        for row in table {
+    pub(crate) fn new(rehearsal: &'a Rehearsal<'a>, rows: &'a [DrillOutcome]) -> Self {
+        let mut table = BTreeMap::new();
+        for row in rows {
             if row.library_dependence.is_none() && row.whole_harm().is_some() {
-                let positions = rehearsal.positions(row.failover, &[]);
-                rows.insert(hashes(&positions), Some(Arc::new(row.clone())));
+                table.insert(hashes(&rehearsal.positions(row.failover, &[])), row);
             }
         }
 
         AdviceRuns {
             rehearsal,
             earlier: Vec::new(),
-            answers: Mutex::default(),
-            rows: Mutex::new(rows),
+            table,
+            light_trials: Memo::new(),
+            positions: Memo::new(),
+            answers: Memo::new(),
+            samples: Memo::new(),
+            rows: Memo::new(),
         }
     }
 
@@ -89,12 +134,19 @@ impl<'a> AdviceRuns<'a> {
 
     /// Returns the changed drill under a light load, if the model can run it.
     pub(crate) fn light_trial(&self, case: &ScreeningCase, changes: &[Change]) -> Option<Trial> {
-        let mut variations = vec![Variation::Position(case.position)];
-        if let Some((_, extreme)) = &case.extreme {
-            variations.push(extreme.clone());
-        }
-        let light = approximate(&self.trial(case.drill, variations, changes)?)?;
-        Some(thin_out(case.drill, light))
+        let extreme = case.extreme.as_ref().map(|(_, extreme)| extreme);
+        let key = ScenarioKey {
+            position: Some(case.position),
+            extreme: extreme.map(Variation::to_string),
+            ..ScenarioKey::new(case.drill, &self.after_earlier(changes))
+        };
+
+        self.light_trials.get(key, || {
+            let mut variations = vec![Variation::Position(case.position)];
+            variations.extend(extreme.cloned());
+            let light = approximate(&self.trial(case.drill, variations, changes)?)?;
+            Some(thin_out(case.drill, light))
+        })
     }
 
     /// Returns the answer of one run, unless it did not finish.
@@ -103,7 +155,7 @@ impl<'a> AdviceRuns<'a> {
         trial: &Trial,
         seed_offset: u64,
     ) -> Result<Option<FailoverFigures>, Error> {
-        remember(&self.answers, (trial.plan.hash, seed_offset), || {
+        self.answers.get((trial.plan.hash, seed_offset), || {
             self.rehearsal.answer(trial, seed_offset)
         })
     }
@@ -114,22 +166,32 @@ impl<'a> AdviceRuns<'a> {
         drill: FailoverKind,
         changes: &[Change],
     ) -> Result<Option<FailoverFigures>, Error> {
-        let row = self.row_with_only(drill, &self.after_earlier(changes))?;
-        Ok(row.and_then(|row| row.harm().cloned()))
+        self.harm_with_only(drill, &self.after_earlier(changes))
+    }
+
+    /// Like [`measure`](Self::measure), with exactly these changes.
+    pub(crate) fn harm_with_only(
+        &self,
+        drill: FailoverKind,
+        all: &[Change],
+    ) -> Result<Option<FailoverFigures>, Error> {
+        let sample = self.sample_with_only(drill, all)?;
+        Ok(sample.and_then(|sample| sample.worst()))
     }
 
     /// Returns the drill with exactly these changes in each of its positions, if it can run. A position
     /// is one way for the drill to meet the deployment, such as which pod is the primary.
-    fn positions(&self, drill: FailoverKind, all: &[Change]) -> Option<Vec<(usize, Trial)>> {
-        let variations = variations_of(all);
-        let mut positions = Vec::new();
-        for (position, trial) in self.rehearsal.positions(drill, &variations) {
-            if trial.obstacle().is_some() {
-                return None;
+    fn positions(&self, drill: FailoverKind, all: &[Change]) -> Option<PositionTrials> {
+        self.positions.get(ScenarioKey::new(drill, all), || {
+            let mut positions = Vec::new();
+            for (position, trial) in self.rehearsal.positions(drill, &variations_of(all)) {
+                if trial.obstacle().is_some() {
+                    return None;
+                }
+                positions.push((position, edit(drill, trial, all)?));
             }
-            positions.push((position, edit(drill, trial, all)?));
-        }
-        (!positions.is_empty()).then_some(positions)
+            (!positions.is_empty()).then_some(positions)
+        })
     }
 
     /// Identifies the scenarios of a drill with exactly these changes.
@@ -137,24 +199,58 @@ impl<'a> AdviceRuns<'a> {
         Some(hashes(&self.positions(drill, all)?))
     }
 
-    /// Returns the row of a drill with exactly these changes, if each of its runs is complete.
-    pub(crate) fn row_with_only(
+    /// Returns the answers of a drill with exactly these changes, if each of its runs is complete.
+    pub(crate) fn sample_with_only(
         &self,
         drill: FailoverKind,
         all: &[Change],
-    ) -> Result<Option<Arc<DrillOutcome>>, Error> {
+    ) -> Result<Option<DrillSample>, Error> {
         let Some(positions) = self.positions(drill, all) else {
             return Ok(None);
         };
+        let key = hashes(&positions);
+        if let Some(row) = self.table.get(&key) {
+            return Ok(Some(row.sample.clone()));
+        }
 
-        remember(&self.rows, hashes(&positions), || {
-            match DrillOutcome::measure(drill, &positions, &self.rehearsal.settings) {
-                Ok(row) if row.whole_harm().is_some() => Ok(Some(Arc::new(row))),
+        self.samples.get(key, || {
+            let settings = &self.rehearsal.settings;
+            let mut is_complete = true;
+            let note = |measured: MeasuredTrial| is_complete &= measured.runs[0].is_complete();
+            match DrillSample::take(drill, &positions, settings, measure_unexplained, note) {
+                Ok(sample) => Ok(is_complete.then_some(sample)),
                 // A real server may refuse a setting.
-                Ok(_) | Err(Error::Input(_) | Error::Process(_)) => Ok(None),
+                Err(Error::Input(_) | Error::Process(_)) => Ok(None),
                 Err(error) => Err(error),
             }
         })
+    }
+
+    /// Returns the row of a drill with the earlier changes, if each of its runs is complete. Of a
+    /// changed drill, only the run with the most of `harm` is explained.
+    pub(crate) fn diagnose(
+        &self,
+        drill: FailoverKind,
+        harm: HarmKind,
+    ) -> Result<Option<DrillOutcome>, Error> {
+        let sample = self.sample_with_only(drill, &self.earlier)?;
+        let Some((sample, positions)) = sample.zip(self.positions(drill, &self.earlier)) else {
+            return Ok(None);
+        };
+        let key = hashes(&positions);
+        if let Some(&row) = self.table.get(&key) {
+            return Ok(Some(row.clone()));
+        }
+
+        // Each seed has run the positions in their order.
+        let index = sample.index_of_worst(harm);
+        let (_, trial) = &positions[index % positions.len()];
+        let row = self.rows.get((key, index), || {
+            let explained = vec![measure(trial, sample.runs[index].seed)?];
+            let settings = &self.rehearsal.settings;
+            Ok(DrillOutcome::of_sample(drill, sample, explained, settings))
+        });
+        row.map(Some)
     }
 }
 
@@ -162,19 +258,24 @@ fn hashes(positions: &[(usize, Trial)]) -> Vec<u128> {
     positions.iter().map(|(_, trial)| trial.plan.hash).collect()
 }
 
-fn remember<K: Ord, V: Clone>(
-    cache: &Mutex<BTreeMap<K, V>>,
-    key: K,
-    run: impl FnOnce() -> Result<V, Error>,
-) -> Result<V, Error> {
-    let entries = || cache.lock().expect("no run holds the lock");
-    if let Some(known) = entries().get(&key) {
-        return Ok(known.clone());
+/// Values that several threads compute on demand.
+struct Memo<K, V>(Mutex<BTreeMap<K, V>>);
+
+impl<K: Ord, V: Clone> Memo<K, V> {
+    fn new() -> Self {
+        Memo(Mutex::default())
     }
 
-    let value = run()?;
-    entries().insert(key, value.clone());
-    Ok(value)
+    fn get(&self, key: K, compute: impl FnOnce() -> V) -> V {
+        let entries = || self.0.lock().expect("no computation holds the lock");
+        if let Some(known) = entries().get(&key) {
+            return known.clone();
+        }
+
+        let value = compute();
+        entries().insert(key, value.clone());
+        value
+    }
 }
 
 fn edit(drill: FailoverKind, mut trial: Trial, changes: &[Change]) -> Option<Trial> {

@@ -225,6 +225,15 @@ fn check(
     changes: &[Change],
 ) -> Result<CaseSafety, Error> {
     // A light trial is the drill on the model, with one slow client in each group.
+    let is_large = |case| {
+        let trial = runs.light_trial(case, changes);
+        trial.is_some_and(|trial| trial.plan.nodes.len() > MAX_NODES)
+    };
+    let as_assumed = case.as_assumed();
+    if case.extreme.is_some() && (is_large(&as_assumed) || is_large(case)) {
+        return Ok(CaseSafety::Untried);
+    }
+
     let trials = runs
         .light_trial(case, &[])
         .zip(runs.light_trial(case, changes));
@@ -233,11 +242,6 @@ fn check(
     };
     if unchanged.plan.hash == changed.plan.hash {
         return Ok(CaseSafety::Safe);
-    }
-
-    let is_too_slow = case.extreme.is_some() && changed.plan.nodes.len() > MAX_NODES;
-    if is_too_slow {
-        return Ok(CaseSafety::Untried);
     }
 
     // A run that does not finish is blamed on the changes if the unchanged run does finish.

@@ -113,34 +113,33 @@ impl<'a> RemedySearch<'a> {
         stage: SearchStage,
         advice: &mut DrillAdvice,
     ) -> Result<Option<DrillRemedy>, Error> {
-        let row = self
-            .runs
-            .row_with_only(target.row.failover, &self.runs.earlier)?;
-        let Some((row, harm)) = row.as_deref().and_then(|row| Some((row, row.harm()?))) else {
+        let drill = target.row.failover;
+        let Some(harm) = &self.runs.measure(drill, &[])? else {
             advice.obstacle = Some(AdviceObstacle::NoFirmAnswer);
             return Ok(None);
         };
         let effect = target.effect_of(&self.runs.earlier, harm);
 
         // Any failover has some outage, whereas a planned one need not lose a single write.
-        let can_lose_nothing =
-            target.kind == HarmKind::Loss && row.failover.properties().is_hand_over;
+        let can_lose_nothing = target.kind == HarmKind::Loss && drill.properties().is_hand_over;
         let goal = if can_lose_nothing {
             ChangeEffect::Complete
         } else {
             ChangeEffect::Most
         };
-        let remaining = AdviceTarget {
-            row,
-            harm,
-            ..target
-        };
         if effect >= goal {
             advice.obstacle = Some(AdviceObstacle::NotReproduced);
         } else if stage != SearchStage::Credit
-            && let Some(remedy) = self.new_remedy(remaining, stage, advice)?
+            && let Some(row) = &self.runs.diagnose(drill, target.kind)?
         {
-            return Ok(Some(remedy));
+            let remaining = AdviceTarget {
+                row,
+                harm,
+                ..target
+            };
+            if let Some(remedy) = self.new_remedy(remaining, stage, advice)? {
+                return Ok(Some(remedy));
+            }
         }
 
         if effect < ChangeEffect::Partial {
@@ -175,12 +174,11 @@ impl<'a> RemedySearch<'a> {
                 continue;
             }
 
-            if let Some(row) = self.runs.row_with_only(drill, so_far)?
-                && let Some(harm) = row.harm()
-                && target.effect_of(so_far, harm) >= effect
+            if let Some(harm) = self.runs.harm_with_only(drill, so_far)?
+                && target.effect_of(so_far, &harm) >= effect
             {
                 return Ok(Some(DrillRemedy {
-                    harm: harm.clone(),
+                    harm,
                     is_partial: effect == ChangeEffect::Partial,
                     is_repeated: true,
                     ..remedy.clone()
@@ -358,19 +356,16 @@ impl<'a> RemedySearch<'a> {
             .filter(|(case, _)| case.extreme.is_none());
 
         for (case, _) in as_assumed.unique_by(|(case, _)| case.drill.name()) {
-            let old = self.runs.row_with_only(case.drill, &self.runs.earlier)?;
+            let old = self.runs.sample_with_only(case.drill, &self.runs.earlier)?;
             let new = self
                 .runs
-                .row_with_only(case.drill, &self.runs.after_earlier(changes))?;
+                .sample_with_only(case.drill, &self.runs.after_earlier(changes))?;
             let Some((old, new)) = old.zip(new) else {
                 continue;
             };
 
-            let overall = old.sample.worst().zip(new.sample.worst());
-            let in_position = old
-                .sample
-                .worst_in(case.position)
-                .zip(new.sample.worst_in(case.position));
+            let overall = old.worst().zip(new.worst());
+            let in_position = old.worst_in(case.position).zip(new.worst_in(case.position));
             for (position, answers) in [(None, overall), (Some(case.position), in_position)] {
                 if let Some((before, after)) = answers
                     && worsens(&before, &after)

@@ -33,7 +33,7 @@ pub use self::access::is_access_setting;
 pub(super) use self::check::require_identifier;
 pub(super) use self::clients::STANDALONE_PRESET;
 pub use self::clients::default_preset;
-pub use self::names::MAX_NODES;
+pub use self::names::{MAX_NODES, is_node_name};
 pub(super) use self::network::is_default_latency;
 pub use self::raw_commands::can_send;
 pub use self::real::refusal as server_config_refusal;
@@ -209,6 +209,7 @@ fn plan_with_phases(
         request_names: RequestNames::default(),
         execution: ExecutionOptions::default(),
     };
+    plan.checks.stale_read.enabled |= plan.rule_serves_reads() && !plan.states_stale_read_check();
     complete(&mut plan, scenario, &names)?;
     Ok(plan)
 }
@@ -231,7 +232,7 @@ fn complete(plan: &mut Plan, scenario: &ScenarioFile, names: &ScenarioNameTable<
 
     validate_checks(&scenario.checks)?;
     plan.real.expectations = expect::server_expectations(&scenario.expect)?;
-    plan.expect = expect::resolve_expectations(&scenario.expect, plan.version, &scenario.checks)?;
+    plan.expect = expect::resolve_expectations(&scenario.expect, plan.version, &plan.checks)?;
 
     access::resolve(plan)?;
     zones::check_action_count(plan.actions())?;

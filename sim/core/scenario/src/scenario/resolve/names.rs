@@ -21,6 +21,17 @@ const MAX_GROUPS: usize = 1_000;
 const MAX_PAIRS: usize = 1_000;
 /// The reserved names of sets of hosts.
 const SETS: [&str; 4] = ["all", "nodes", "clients", "bus"];
+
+fn is_set(name: &str) -> bool {
+    SETS.iter().any(|set| set.eq_ignore_ascii_case(name))
+}
+
+/// Returns whether a node can have this name, unless another process has it.
+pub fn is_node_name(name: &str) -> bool {
+    check::require_identifier("", name).is_ok()
+        && !is_set(name)
+        && split_host_and_port(name).is_some()
+}
 /// The suffix that selects a node's end of the cluster bus.
 const BUS: &str = "@bus";
 
@@ -53,7 +64,7 @@ impl<'s> ScenarioNameTable<'s> {
         let mut seen: BTreeMap<String, String> = BTreeMap::new();
         for (path, name) in node_names.chain(group_names).chain(dns_names) {
             check::require_identifier(&path, name)?;
-            if SETS.iter().any(|set| set.eq_ignore_ascii_case(name)) {
+            if is_set(name) {
                 bail!(
                     path,
                     "\"{name}\" means a set of hosts: expected another name"

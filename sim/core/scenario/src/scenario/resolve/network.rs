@@ -1,5 +1,7 @@
 //! Validation of a scenario's network settings: latency and loss profiles, paths and TCP timers.
 
+use std::sync::LazyLock;
+
 use super::names::ScenarioNameTable;
 use super::{FieldError, Result, check};
 use crate::scenario::format::{NetworkSection, TcpTimersSection};
@@ -11,14 +13,14 @@ use rebound_net::{LatencyLossProfile, TcpTimers};
 
 const MAX_PATHS: usize = 1_000;
 
-/// The latency within one availability zone, where round trips take 0.2 to 0.5 ms.
-const DEFAULT_LATENCY: DelayDistributionShape = DelayDistributionShape::LogNormal {
-    median: Duration::micros(120),
-    p99: Duration::micros(400),
-};
+/// The latency within one availability zone, where round trips take 0.2 to 0.5 ms. Its table takes
+/// longer to compute than the rest of a small plan.
+static DEFAULT_LATENCY: LazyLock<Distribution> = LazyLock::new(|| {
+    Distribution::log_normal(Duration::micros(120), Duration::micros(400)).expect("they ascend")
+});
 
 pub(in crate::scenario) fn is_default_latency(latency: &Distribution) -> bool {
-    resolve_shape("network.latency", &DEFAULT_LATENCY).is_ok_and(|default| default == *latency)
+    *latency == *DEFAULT_LATENCY
 }
 
 /// Resolves the `network` section. Profile 0 and path 0 are the default, from all hosts to all. A
@@ -27,7 +29,7 @@ pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Resul
     let default = LatencyLossProfile {
         latency: match &written.latency {
             Some(latency) => resolve_distribution("network.latency", latency)?,
-            None => resolve_shape("network.latency", &DEFAULT_LATENCY)?,
+            None => DEFAULT_LATENCY.clone(),
         },
         loss: written.loss.unwrap_or_default().probability(),
     };

@@ -1,13 +1,14 @@
 //! Validation of the Sentinels: their primary, configuration, commands and triggers.
 
+use std::sync::LazyLock;
+
 use super::names::ScenarioNameTable;
 use super::nodes::first_primary;
 use super::{FieldError, Result, check, network, real};
 use crate::scenario::format::{ScenarioFile, SentinelSection, TriggerSpec};
 use crate::scenario::identity::SentinelInstancePlan;
 use crate::scenario::plan::{NodePlan, SENTINEL, SentinelPlan, Trigger};
-use crate::scenario::string_or_object::{DelayDistributionShape, LatencySpec};
-use rebound_engine::Duration;
+use rebound_engine::{Distribution, Duration};
 use rebound_server::sentinel::{
     FailoverMode, SentinelCommand, SentinelConfig, SentinelEvent, SentinelSetting,
 };
@@ -17,6 +18,10 @@ use rebound_server::valkey::{AddressBook, NodeId};
 
 pub(super) const DEFAULT_SENTINELS: u32 = 3;
 const MAX_SENTINELS: u64 = 15;
+
+static DEFAULT_CONFIG_WRITE: LazyLock<Distribution> = LazyLock::new(|| {
+    Distribution::log_normal(Duration::millis(2), Duration::millis(20)).expect("they ascend")
+});
 
 /// Resolves the settings that all Sentinels share. The default quorum is a majority.
 pub fn sentinel(
@@ -32,12 +37,10 @@ pub fn sentinel(
     check::between("sentinel.count", count, 1, MAX_SENTINELS)?;
 
     let default = SentinelConfig::default();
-    let config_write = written.config_write.clone().unwrap_or(LatencySpec::Shape(
-        DelayDistributionShape::LogNormal {
-            median: Duration::millis(2),
-            p99: Duration::millis(20),
-        },
-    ));
+    let config_write = match &written.config_write {
+        Some(latency) => network::resolve_distribution("sentinel.config_write", latency)?,
+        None => DEFAULT_CONFIG_WRITE.clone(),
+    };
     let config = SentinelConfig {
         release: written
             .version
@@ -49,7 +52,7 @@ pub fn sentinel(
         failover_timeout: written.failover_timeout.unwrap_or(default.failover_timeout),
         parallel_syncs: written.parallel_syncs.unwrap_or(default.parallel_syncs),
         reboot_down_after: written.reboot_down_after,
-        config_write: network::resolve_distribution("sentinel.config_write", &config_write)?,
+        config_write,
         timers: default.timers,
     };
     check_config("sentinel", &config)?;

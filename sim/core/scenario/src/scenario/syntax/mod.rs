@@ -177,19 +177,46 @@ impl SyntaxNode {
 
 /// Returns the line and column of a byte offset, counted from one.
 pub(super) fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
-    let before = &text[..text.floor_char_boundary(offset)];
-    // A line ends with LF, CR LF or CR.
-    let ends = before.matches(['\n', '\r']).count() - before.matches("\r\n").count();
-    let line = before.rsplit(['\n', '\r']).next().unwrap_or_default();
-    (ends + 1, line.chars().count() + 1)
+    position_at(text, &line_starts(text), offset)
 }
 
-/// Returns the line and column, counted from one, of the value at `path`, such as
-/// `timeline[2].do.crash`, in a JSON or YAML text. If the value is absent, this returns the
-/// position of its nearest ancestor. It returns `None` if the text is not well-formed.
-pub fn position_of(text: &str, path: &str) -> Option<(usize, usize)> {
-    let (_, offset) = parse(text, "").ok()?.offsets(path);
-    Some(line_and_column(text, offset))
+/// Returns the offset of each line. A line ends with LF, CR LF or CR.
+fn line_starts(text: &str) -> Vec<usize> {
+    let breaks = text.match_indices(['\n', '\r']).map(|(offset, _)| offset);
+    let ends = breaks.filter(|offset| !text[*offset..].starts_with("\r\n"));
+    std::iter::once(0).chain(ends.map(|end| end + 1)).collect()
+}
+
+fn position_at(text: &str, line_starts: &[usize], offset: usize) -> (usize, usize) {
+    let offset = text.floor_char_boundary(offset);
+    let line = line_starts.partition_point(|start| *start <= offset);
+    let before = &text[line_starts[line - 1]..offset];
+    (line, before.chars().count() + 1)
+}
+
+/// The positions of the values in a JSON or YAML text.
+pub struct ValuePositions {
+    text: String,
+    root: SyntaxNode,
+    line_starts: Vec<usize>,
+}
+
+impl ValuePositions {
+    /// Parses `text`, unless it is not well-formed.
+    pub fn parse(text: String) -> Option<ValuePositions> {
+        Some(ValuePositions {
+            root: parse(&text, "").ok()?,
+            line_starts: line_starts(&text),
+            text,
+        })
+    }
+
+    /// Returns the line and column, counted from one, of the value at `path`, such as
+    /// `timeline[2].do.crash`. If the value is absent, this returns those of its nearest ancestor.
+    pub fn of(&self, path: &str) -> (usize, usize) {
+        let (_, offset) = self.root.offsets(path);
+        position_at(&self.text, &self.line_starts, offset)
+    }
 }
 
 /// Returns whether `text` is meant as a scenario, valid or not: it is TOML, or a JSON or YAML
@@ -248,6 +275,10 @@ fn outer_keys(text: &str) -> Vec<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn position_of(text: &str, path: &str) -> Option<(usize, usize)> {
+        Some(ValuePositions::parse(text.to_owned())?.of(path))
+    }
 
     #[test]
     fn only_files_of_other_tools_are_unrelated() {

@@ -36,6 +36,9 @@ const MIN_SEEDS: u64 = 8;
 /// An entry gets this many times its seeds if only some of them have its finding.
 const RATE_FACTOR: u64 = 4;
 
+/// The events that those seeds may take, unless they would be too few to show a rate.
+const RATE_EVENT_BUDGET: u64 = 2 * EVENT_BUDGET;
+
 /// Returns the record of a run, unless its harm is unknown.
 fn record_of_run(run: &RunReport) -> Option<KeptRunRecord> {
     Some(KeptRunRecord::new(run.harm.as_ref()?, identities_of(run)))
@@ -110,7 +113,9 @@ impl RegressionTask {
             judged.any(|run| !run.has_check(*check))
         };
         if count > MIN_SEEDS && entry.findings.iter().any(is_occasional) {
-            let more = further_seeds(seed, count * RATE_FACTOR).skip(runs.len());
+            let affordable = RATE_EVENT_BUDGET / events.max(1);
+            let total = affordable.clamp(MIN_SEEDS * RATE_FACTOR, count * RATE_FACTOR);
+            let more = further_seeds(seed, total).skip(runs.len());
             runs.extend(more.map(measure));
         }
 
