@@ -18,6 +18,7 @@ use crate::arguments::{JobsArgument, VersionAndSetArguments, load, one_of};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::progress;
+use crate::render::document;
 use crate::render::text::format::{count, grouped, wrap};
 use crate::render::text::summary::warnings;
 use crate::writer::{self, OutputKind};
@@ -41,7 +42,7 @@ pub struct Arguments {
     /// Number of processes that may crash and restart
     #[arg(long, value_name = "N", default_value_t = 0)]
     crashes: u8,
-    /// Number of timers that may fire while a message is in flight
+    /// Number of timers that may fire while a message is in flight; a rule's timed holds raise it
     #[arg(long, value_name = "N", default_value_t = 0)]
     waits: u8,
     /// Only this check
@@ -121,9 +122,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     }
 
     out.report(&report, |out| {
-        let warning =
-            warnings::proposal(&options.plan).map(|warning| warnings::text(out, &warning));
-        warning.unwrap_or_default() + &text(arguments, out, &report)
+        let warning = warnings::proposal(&options.plan).map(|warning| document::warning(&warning));
+        warning.unwrap_or_default().text(out.view()) + &text(arguments, out, &report)
     })?;
     let is_violated = report.checks.iter().any(|check| check.broken.is_some());
     Ok(match (is_violated, report.complete) {

@@ -116,10 +116,41 @@ fn a_rule_that_no_request_met_is_not_called_clean() {
     for part in [
         "It takes 6 seeds",
         "No choice is clean in every case",
-        "No request met a hand-over",
+        "no request tested the hand-over",
     ] {
         assert!(text.contains(part), "{text}");
     }
+}
+
+#[test]
+fn a_grid_without_a_beaten_row_lists_none() {
+    let text = words(&lab(), &format!("{GRID} --seeds 0..3"));
+    assert!(text.contains("The seeds are too few to rank"), "{text}");
+    assert!(
+        !text.contains("unbeaten") && !text.contains("Price"),
+        "{text}"
+    );
+}
+
+#[test]
+fn the_risk_of_stale_reads_depends_on_the_library_and_the_version() {
+    let lab = lab();
+    let grid = "compare s.yaml --vary rule=none,refuse --vary library=warm,no-capa \
+                --versions 7.2.7,9.1 --seeds 0..1 --set stale-read=no";
+    let report = report(&lab, grid);
+    let risky = rows(&report)
+        .iter()
+        .filter(|row| row["allows_stale_reads"] == true);
+    let labels: Vec<&str> = risky.filter_map(|row| row["label"].as_str()).collect();
+    assert_eq!(labels.len(), 3, "{labels:?}");
+    assert!(labels.contains(&"rule=none library=no-capa version=9.1"));
+
+    let note = format!(
+        "possible under {}: the demoted primary answers reads. These runs could not rule them out.",
+        labels.join(", ")
+    );
+    let text = words(&lab, grid);
+    assert!(text.contains(&note), "{text}");
 }
 
 #[test]

@@ -53,6 +53,12 @@ fn words(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+/// Returns the exit code and the words of a command line.
+fn rebound(lab: &Lab, arguments: &str) -> (i32, String) {
+    let ended = lab.shell(&format!("rebound {arguments}"));
+    (ended.code, words(&(ended.stdout + &ended.stderr)))
+}
+
 #[test]
 fn explore_and_a_sweep_agree_on_the_rules_that_can_bounce() {
     let at_once = ["redirect", "serve", "error TRYAGAIN", "forward", "hold"];
@@ -71,9 +77,8 @@ fn explore_and_a_sweep_agree_on_the_rules_that_can_bounce() {
         let library_override = format!("library={library}");
         let overrides = [&rule, &library_override].map(String::as_str);
 
-        let waits = u8::from(limited.contains(&action));
-        let bounds = format!("explore --clients 1 --commands 1 --check bounce --waits {waits}");
-        let explored = report(&lab, &bounds, &overrides);
+        let bounds = "explore --clients 1 --commands 1 --check bounce";
+        let explored = report(&lab, bounds, &overrides);
         let can_bounce = !explored["checks"][0]["broken"].is_null();
         assert!(can_bounce || explored["complete"] == true, "{overrides:?}");
 
@@ -105,7 +110,7 @@ fn the_printed_rule_of_a_version_has_its_trace() {
 
     // These reorder the gates, so only the name of the gate in the trace differs.
     for version in ["pause-first", "combined"] {
-        let own = run(&lab, &[&format!("version={version}")]);
+        let own = run(&lab, &[&format!("version={version}"), "stale-read=yes"]);
         let stated = run(&lab, &["version=8.0.0-rc1", &format!("rule={version}")]);
         for field in ["events", "groups", "hops", "findings_total"] {
             assert_eq!(own[field], stated[field], "{version}: {field}");
@@ -192,10 +197,7 @@ fn the_checks_follow_a_forwarded_command() {
 fn a_circle_of_forwards_is_found_shrunk_explained_and_kept() {
     let lab = pair(json!({}));
     let rule = format!("--set 'rule={CIRCLE}'");
-    let rebound = |arguments: &str| {
-        let ended = lab.shell(&format!("rebound {arguments}"));
-        (ended.code, words(&(ended.stdout + &ended.stderr)))
-    };
+    let rebound = |arguments: &str| rebound(&lab, arguments);
 
     let (code, text) = rebound(&format!("run pair.json {rule}"));
     assert_eq!(code, 1, "{text}");
@@ -248,6 +250,7 @@ fn a_mistake_in_a_rule_says_what_is_expected() {
             "target reads: hold; target plain: serve",
             "\"target reads plain\"",
         ),
+        ("after: serve; after: forward", "\"after\" is stated twice"),
         ("{}", "expected a mapping"),
     ] {
         let ended = lab.run(&["run", "pair.json", "--set", &format!("rule={rule}")]);
@@ -259,6 +262,11 @@ fn a_mistake_in_a_rule_says_what_is_expected() {
         &unused.run(&["run", "pair.json"]),
         &["pair.json:1:", "rules.mine.after"],
     );
+    for name in ["merged", "none"] {
+        let shadowing = pair(json!({"rules": {name: CIRCLE}}));
+        let ended = shadowing.run(&["run", "pair.json"]);
+        assert_refused(&ended, &["expected another name"]);
+    }
     let in_cluster = lab.run(&["run", "cluster-resharding", "--set", "rule=merged"]);
     assert_refused(&in_cluster, &["expected standalone servers"]);
 }
@@ -285,4 +293,123 @@ fn a_report_says_how_many_requests_met_the_hand_over() {
         let early = text(&format!("{command} pair.json --set arrive=0"));
         assert!(early.contains("The hand-over was not tested"), "{early}");
     }
+}
+
+#[test]
+fn explore_tries_each_group_and_the_limit_of_each_hold() {
+    let group = |name, library| json!({"name": name, "library": library, "start": "old"});
+    let lab = pair(json!({"clients": [group("new-style", "warm"), group("old-style", "no-capa")]}));
+    let explore = "explore pair.json --clients 1 --commands 1";
+
+    for (rule, check) in [
+        ("hand-over writes plain: serve", "lost-write"),
+        ("hand-over: hold 100ms then serve", "lost-write"),
+        (
+            "hand-over: hold 1ms then redirect; target: hold 1ms then redirect",
+            "bounce",
+        ),
+    ] {
+        let options = format!("--set 'rule={rule}' --check {check}");
+        let (code, text) = rebound(&lab, &format!("{explore} {options}"));
+        assert_eq!(code, 1, "{rule}: {text}");
+    }
+
+    let (_, text) = rebound(&lab, explore);
+    assert!(text.contains("Ignored the clients `old-style`"), "{text}");
+}
+
+#[test]
+fn a_rule_that_applied_to_no_request_does_not_pass() {
+    // Requests meet the hand-over, but all of them are from capable clients.
+    let fields = json!({"rule": "hand-over plain: hold", "expect": [{"verdict": "clean"}]});
+    let lab = pair(fields);
+    for (command, expected) in [
+        ("run -q", 3),
+        ("sweep -q --seeds 0..3", 3),
+        ("check --seeds-per-scenario 3", 1),
+    ] {
+        let (code, text) = rebound(&lab, &format!("{command} pair.json"));
+        assert_eq!(code, expected, "{text}");
+        assert!(text.contains("applied to no request"), "{text}");
+    }
+    let compare = "compare pair.json --seeds 0..2 --versions 8.1,9.1";
+    assert_eq!(rebound(&lab, compare).0, 3);
+
+    let swept = report(&lab, "sweep --seeds 0..2", &[]);
+    assert_eq!(swept["inconclusive_seeds"]["first"], json!(["0", "1"]));
+    assert_eq!(run(&lab, &["rule=none", "arrive=0"])["verdict"], "clean");
+
+    let (code, text) = rebound(&lab, "run pair.json --set 'rule=after: redirect'");
+    assert_eq!(code, 0, "{text}");
+    assert!(text.contains("The stated rule applied to "), "{text}");
+}
+
+#[test]
+fn one_seed_that_tests_a_rule_is_enough_for_a_sweep() {
+    let lab = pair(json!({"rule": "hand-over: hold"}));
+    let few = "count=4";
+    let verdicts: Vec<Value> = (0..8)
+        .map(|seed| report(&lab, &format!("run --seed {seed}"), &[few])["verdict"].take())
+        .collect();
+    assert!(verdicts.contains(&json!("clean")) && verdicts.contains(&json!("inconclusive")));
+
+    let swept = report(&lab, "sweep --seeds 0..8", &[few]);
+    assert_eq!(swept["verdicts"]["inconclusive"], 0, "{verdicts:?}");
+}
+
+#[test]
+fn a_rule_that_serves_reads_is_checked_for_stale_ones() {
+    let group = |name, mix| {
+        let pace = json!({"closed": {"workers": 1, "think": "10ms"}});
+        let workload = json!({"mix": mix, "keys": 1, "pace": pace});
+        json!({"name": name, "library": "warm", "start": "old", "workload": workload})
+    };
+    let clients = [group("w", json!({"set": 1})), group("r", json!({"get": 1}))];
+    let lab = pair(json!({"clients": clients, "rule": "after reads: serve"}));
+
+    assert!(run(&lab, &[])["findings_total"]["stale-read"].as_u64() > Some(0));
+    assert_eq!(run(&lab, &["stale-read=no"])["verdict"], "clean");
+
+    let (code, text) = rebound(&lab, "shrink pair.json --out small.json");
+    assert_eq!(code, 0, "{text}");
+    assert_eq!(rebound(&lab, "run small.json --no-advice").0, 1);
+
+    // The check stays on in the run that blames the rule.
+    for command in ["run", "cause"] {
+        let (_, text) = rebound(&lab, &format!("{command} pair.json"));
+        assert!(text.contains("rule=none --set stale-read=yes"), "{text}");
+    }
+}
+
+#[test]
+fn a_rule_is_blamed_only_for_the_harm_that_it_causes() {
+    let lab = pair(json!({"rule": "hand-over writes: serve"}));
+    for command in ["run", "sweep --seeds 0..2"] {
+        let (_, text) = rebound(&lab, &format!("{command} pair.json"));
+        assert!(text.contains("Change or drop the stated rule"), "{text}");
+    }
+    let (_, text) = rebound(&lab, "cause pair.json");
+    let blame = "disappears without this rule: hand-over writes: serve";
+    assert!(text.contains(blame), "{text}");
+
+    // The release candidate bounces whatever the rule says about other clients.
+    let bystander = ["version=8.0.0-rc1", "rule=hand-over plain: hold"];
+    let cause = report(&lab, "cause", &bystander);
+    assert_valid(&lab, "cause", &cause);
+    assert_eq!(cause.get("needed_rule"), None);
+}
+
+#[test]
+fn the_warnings_about_a_rule_name_its_announcement_and_no_real_server() {
+    let lab = pair(json!({}));
+    let text = |rule: &str| {
+        let options = format!("--set 'mix={{\"multi\": 1}}' --set 'rule={rule}'");
+        rebound(&lab, &format!("run pair.json --no-advice {options}")).1
+    };
+
+    assert!(text("none").contains("Confirm it with --server"));
+    let held = text("hand-over: hold");
+    assert!(held.contains("The model may differ"), "{held}");
+    assert!(!held.contains("--server") && !held.contains("announces"));
+    assert!(text("target: hold").contains("also announces the failover"));
 }

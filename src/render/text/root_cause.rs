@@ -1,57 +1,30 @@
 //! The statements of a root cause analysis, independent of the output format.
 
+use itertools::Itertools;
 use rebound_batch::cause::{DelayAblation, NeededEvent, PacketLossAblation, RootCauseReport};
 use rebound_sim::results::Recurrence;
 
-use super::format::{count, instant};
-
-/// A statement about some events of the run.
-pub struct CauseStatement {
-    /// A sentence, which introduces the events if there are any.
-    pub opening: String,
-    pub events: Vec<CauseEvent>,
-    /// The sentences that follow the events.
-    pub effects: Vec<CauseEffect>,
-}
-
-/// A step, a lost packet or another random choice.
-pub struct CauseEvent {
-    /// The virtual time in nanoseconds, if it is known.
-    pub at_ns: Option<u64>,
-    pub words: String,
-    /// The command that executes the run without it, if the opening speaks of that run.
-    pub command: Option<String>,
-}
-
-/// A sentence about a changed run, and the command that executes that run.
-pub struct CauseEffect {
-    pub words: String,
-    pub command: String,
-}
-
-impl CauseStatement {
-    fn new(opening: impl Into<String>, events: Vec<CauseEvent>) -> CauseStatement {
-        CauseStatement {
-            opening: opening.into(),
-            events,
-            effects: Vec::new(),
-        }
-    }
-}
+use super::format::{count, instant, timeline_fragment};
+use crate::render::document::{Document, RichText, command, gap, wide_paragraph};
 
 /// Returns the statements about the steps, the lost packets and the other choices, in that order.
-pub fn statements(report: &RootCauseReport) -> Vec<CauseStatement> {
-    if let Some(delays) = &report.delays {
-        return race_and_delays(delays);
-    }
+pub fn statements(report: &RootCauseReport) -> Document {
+    let statements = match &report.delays {
+        Some(delays) => race_and_delays(delays),
+        None => steps_and_choices(report),
+    };
+    Itertools::intersperse(statements.into_iter(), gap()).collect()
+}
 
-    let mut statements = needed("step", &report.needed_steps, step_event);
+fn steps_and_choices(report: &RootCauseReport) -> Vec<Document> {
+    let mut statements = needed("rule", report.needed_rule.as_slice(), step_event);
+    statements.extend(needed("step", &report.needed_steps, step_event));
     if report.needed_steps.is_empty()
         && let Some(example) = &report.needless_step
     {
         let opening = "No single step was found to be decisive. The finding remains without this \
                        one, for example:";
-        statements.push(CauseStatement::new(opening, vec![step_event(example)]));
+        statements.push(wide_paragraph(opening) + step_event(example).item());
     }
 
     statements.extend(report.losses.as_ref().map(describe_losses));
@@ -62,63 +35,57 @@ pub fn statements(report: &RootCauseReport) -> Vec<CauseStatement> {
     ));
 
     if statements.is_empty() {
-        let opening = "No decisive step, lost packet or random choice was found.";
-        statements.push(CauseStatement::new(opening, Vec::new()));
+        statements.push(wide_paragraph(
+            "No decisive step, lost packet or random choice was found.",
+        ));
     }
     statements
 }
 
-/// Returns the statements about a program without a scenario: its race, and then its delays.
-fn race_and_delays(delays: &DelayAblation) -> Vec<CauseStatement> {
-    let with_command = |opening: String, words: &str, command: Option<&String>| {
-        let mut statement = CauseStatement::new(opening, Vec::new());
-        statement.effects.extend(command.map(|command| CauseEffect {
-            words: words.to_owned(),
-            command: command.clone(),
-        }));
-        statement
-    };
+/// Returns a sentence about a changed run, and the command that executes that run.
+fn effect(words: &str, line: &str) -> Document {
+    wide_paragraph(words) + command(line).indented(4)
+}
 
+/// Returns the statements about a program without a scenario: its race, and then its delays.
+fn race_and_delays(delays: &DelayAblation) -> Vec<Document> {
     let mut statements = Vec::new();
     if let Some(race) = &delays.race {
-        let command = delays.hold().map(|hold| &hold.command);
-        statements.push(with_command(
-            race.words.clone(),
-            "To repeat that run:",
-            command,
-        ));
+        let repeat = delays
+            .hold()
+            .map(|hold| effect("To repeat that run:", &hold.command));
+        statements.push(wide_paragraph(&race.words) + repeat);
     }
-    statements.push(with_command(
-        delays.delay_sentences().join(" "),
-        "To run it without any delay:",
-        delays.command.as_ref(),
-    ));
+
+    let without = delays
+        .command
+        .as_ref()
+        .map(|line| effect("To run it without any delay:", line));
+    statements.push(wide_paragraph(delays.delay_sentences().join(" ")) + without);
     statements
 }
 
 /// The words of a step include its time or its trigger.
-fn step_event(step: &NeededEvent) -> CauseEvent {
-    CauseEvent {
-        at_ns: step.at_ns,
-        words: step.words.clone(),
-        command: Some(step.command.clone()),
-    }
+fn step_event(step: &NeededEvent) -> Document {
+    event(step.at_ns, &step.words) + command(&step.command)
 }
 
-fn choice_event(choice: &NeededEvent) -> CauseEvent {
-    CauseEvent {
-        command: Some(choice.command.clone()),
-        ..timed_event(choice.at_ns, &choice.words)
-    }
+fn choice_event(choice: &NeededEvent) -> Document {
+    timed_event(choice.at_ns, &choice.words) + command(&choice.command)
 }
 
-fn timed_event(at_ns: Option<u64>, words: &str) -> CauseEvent {
+fn timed_event(at_ns: Option<u64>, words: &str) -> Document {
     let when = at_ns.map_or_else(String::new, |at_ns| format!("at {}, ", instant(at_ns)));
-    CauseEvent {
-        at_ns,
-        words: format!("{when}{words}"),
-        command: None,
-    }
+    event(at_ns, &format!("{when}{words}"))
+}
+
+/// Links `words` to the timeline, if their time is known.
+fn event(at_ns: Option<u64>, words: &str) -> Document {
+    let words = RichText::from(words);
+    wide_paragraph(match at_ns {
+        Some(at_ns) => words.linked_to(&timeline_fragment(at_ns, None)),
+        None => words,
+    })
 }
 
 /// Lists the `events` without which the finding disappears, and then those without which it
@@ -126,8 +93,8 @@ fn timed_event(at_ns: Option<u64>, words: &str) -> CauseEvent {
 fn needed(
     noun: &str,
     events: &[NeededEvent],
-    describe: fn(&NeededEvent) -> CauseEvent,
-) -> Vec<CauseStatement> {
+    describe: fn(&NeededEvent) -> Document,
+) -> Vec<Document> {
     let effects = [
         (Recurrence::Gone, "The finding disappears"),
         (
@@ -139,37 +106,32 @@ fn needed(
     let mut statements = Vec::new();
     for (recurrence, effect) in effects {
         let alike = events.iter().filter(|event| event.without == recurrence);
-        let alike: Vec<CauseEvent> = alike.map(describe).collect();
-        let opening = match alike.len() {
+        let opening = match alike.clone().count() {
             0 => continue,
             1 => format!("{effect} without this {noun}:"),
             _ => format!("{effect} without any one of these {noun}s:"),
         };
-        statements.push(CauseStatement::new(opening, alike));
+        let items: Document = alike.map(|event| describe(event).item()).collect();
+        statements.push(wide_paragraph(opening) + items);
     }
     statements
 }
 
 /// Names the decisive losses, and says what remains of the finding without them and without any.
-fn describe_losses(losses: &PacketLossAblation) -> CauseStatement {
+fn describe_losses(losses: &PacketLossAblation) -> Document {
     let lost = count(losses.lost_packets, "lost packet");
     let with_all = losses.with_all.describe();
-    let lossless = CauseEffect {
-        words: format!(
-            "Without any loss, it has {}:",
-            losses.without_any.describe()
-        ),
-        command: losses.without_any_command.clone(),
-    };
+    let without_any = format!(
+        "Without any loss, it has {}:",
+        losses.without_any.describe()
+    );
+    let lossless = effect(&without_any, &losses.without_any_command);
 
     let (Some(remaining), Some(command)) =
         (losses.without_decisive, &losses.without_decisive_command)
     else {
-        return CauseStatement {
-            opening: format!("No decisive loss was found among {lost}. The run has {with_all}."),
-            events: Vec::new(),
-            effects: vec![lossless],
-        };
+        let opening = format!("No decisive loss was found among {lost}. The run has {with_all}.");
+        return wide_paragraph(opening) + lossless;
     };
 
     let (subject, pronoun) = if losses.decisive.len() == 1 {
@@ -178,17 +140,14 @@ fn describe_losses(losses: &PacketLossAblation) -> CauseStatement {
         ("these are", "them")
     };
     let remaining = remaining.describe();
-    let without_decisive = CauseEffect {
-        words: format!("Without {pronoun}, the run has {remaining} instead of {with_all}:"),
-        command: command.clone(),
-    };
+    let without = format!("Without {pronoun}, the run has {remaining} instead of {with_all}:");
 
     let decisive = losses.decisive.iter();
-    CauseStatement {
-        opening: format!("Of {lost}, {subject} decisive:"),
-        events: decisive
-            .map(|loss| timed_event(loss.at_ns, &loss.words))
-            .collect(),
-        effects: vec![without_decisive, lossless],
-    }
+    let items: Document = decisive
+        .map(|loss| timed_event(loss.at_ns, &loss.words).item())
+        .collect();
+    wide_paragraph(format!("Of {lost}, {subject} decisive:"))
+        + items
+        + effect(&without, command)
+        + lossless
 }

@@ -160,6 +160,11 @@ impl ScenarioStateSpace {
     /// Adds the steps that start a client. By symmetry, only the first waiting client of a group
     /// may start.
     fn start_steps(&self, state: &ModelCheckerState, steps: &mut Vec<SearchStep>) {
+        let begun = state.clients.iter().filter(|client| client.begun);
+        if begun.count() == usize::from(self.scenario.bounds.clients) {
+            return;
+        }
+
         let clients = &self.scenario.clients;
         for (index, explored) in clients.iter().enumerate() {
             let first = index == 0

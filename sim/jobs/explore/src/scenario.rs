@@ -68,9 +68,10 @@ impl UntimedScenario {
     pub(crate) fn new(
         plan: &Arc<Plan>,
         version: &'static Behaviour,
-        bounds: ExplorationBounds,
+        mut bounds: ExplorationBounds,
     ) -> Result<UntimedScenario, String> {
         check_supported(plan)?;
+        bounds.waits = bounds.waits.max(waits_for_holds(plan));
         let clients = explored_clients(plan, version, bounds);
         if let Some(why) = check_size(plan, &clients, bounds) {
             return Err(format!("{}: {why}", plan.name));
@@ -125,12 +126,8 @@ impl UntimedScenario {
             left_out
                 .push("optional faults: use --losses, --crashes and --waits instead".to_owned());
         }
-        let rule = self.plan.stated_rule();
-        if self.bounds.waits == 0 && rule.is_some_and(HandOverRule::has_hold_limit) {
-            left_out.push(
-                "the limit of the rule's hold, while a message is in flight: add --waits 1"
-                    .to_owned(),
-            );
+        for group in self.plan.groups.iter().skip(self.clients.len()) {
+            left_out.push(format!("the clients `{}`: raise --clients", group.name));
         }
         left_out
     }
@@ -140,6 +137,16 @@ impl UntimedScenario {
         let on = |check: &CheckId| self.plan.checks.is_enabled(*check);
         CHECKS.into_iter().filter(on)
     }
+}
+
+/// Returns the late timers with which a command can reach the limit of the stated rule's hold at
+/// each moment.
+fn waits_for_holds(plan: &Plan) -> u8 {
+    let cases = plan.stated_rule().into_iter().flat_map(HandOverRule::cases);
+    let limited = cases.filter(|(_, response)| response.hold_limit.is_some());
+    let mut moments: Vec<_> = limited.map(|(case, _)| case.moment).collect();
+    moments.dedup();
+    moments.len() as u8
 }
 
 fn untimed_steps(plan: &Plan) -> Vec<(usize, UntimedTimelineStep)> {
@@ -170,14 +177,16 @@ fn scripted_steps(action: &Action) -> Option<Vec<UntimedTimelineStep>> {
     }
 }
 
-/// Returns the clients, dealt round-robin from the groups and sorted by group.
+/// Returns the clients, dealt round-robin from the groups and sorted by group. A stated rule can
+/// treat each group differently, so each then has a client, and the search chooses those that start.
 fn explored_clients(
     plan: &Plan,
     version: &'static Behaviour,
     bounds: ExplorationBounds,
 ) -> Vec<ExploredClientSpec> {
     let groups = plan.groups.len();
-    let dealt = (0..groups).cycle().take(bounds.clients.into());
+    let least = plan.stated_rule().map_or(0, |_| groups);
+    let dealt = (0..groups).cycle().take(least.max(bounds.clients.into()));
     let mut places: Vec<usize> = dealt.collect();
     places.sort_unstable();
     let specs = group_specs(plan, version, bounds);
@@ -293,7 +302,7 @@ fn check_size(
             ));
         }
 
-        let per_command = u64::from(plan.groups[explored.group].workload.most_writes());
+        let per_command = u64::from(plan.groups[explored.group].workload.most_writes()).max(1);
         let writes = count * commands * per_command;
         if writes > MAX_WRITES.into() {
             return Some(format!(

@@ -29,7 +29,7 @@ pub fn evidence_gaps(run: &RunReport) -> Vec<EvidenceGap> {
 /// Returns whether every step of a run took effect, and nothing stopped it or escaped its checks.
 /// A flagged run's verdict does not tell.
 pub fn is_conclusive(run: &RunReport) -> bool {
-    run.verdict != Verdict::Inconclusive && evidence_gaps(run).is_empty()
+    run.verdict_among_seeds() != Verdict::Inconclusive && evidence_gaps(run).is_empty()
 }
 
 /// Returns whether a run of `plan` shows that `check` has nothing to find. A run whose failover

@@ -5,8 +5,9 @@ use std::cmp::Reverse;
 use itertools::Itertools;
 use rebound_batch::compare::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable};
 
+use crate::output::Style;
+use crate::render::document::{Cell, RichText, Table};
 use crate::render::text::format::{count, grouped, short_span};
-use crate::render::text::table::TextAlign;
 
 /// The mark of a count that the runs could not establish.
 const UNKNOWN: &str = "?";
@@ -14,176 +15,106 @@ const UNKNOWN: &str = "?";
 /// The mark of a cell with nothing to report.
 const NOTHING: &str = "-";
 
-/// A table of harms as text.
-pub struct HarmGrid {
-    /// The columns after that of the labels.
-    pub columns: Vec<HarmColumn>,
-    /// A row for each behaviour or variant.
-    pub rows: Vec<HarmGridRow>,
-    /// The explanation of the cells.
-    pub caption: String,
+/// Returns the line of a bounce, an error or wrong data.
+fn harm(text: String) -> RichText {
+    RichText::styled(Style::Bad, text)
 }
 
-pub struct HarmColumn {
-    /// The lines of the head.
-    pub head: Vec<String>,
-    /// To the right if each cell is one figure.
-    pub align: TextAlign,
+/// Returns the line of a zero, or of an unknown count.
+fn absent(text: &str) -> RichText {
+    RichText::styled(Style::Faint, text)
 }
 
-pub struct HarmGridRow {
-    pub label: String,
-    /// The two parts of the label. The case is empty unless the table is a grid.
-    pub choice: String,
-    pub case: String,
-    /// The lines of each cell.
-    pub cells: Vec<Vec<HarmLine>>,
-}
-
-/// One line of a cell.
-pub struct HarmLine {
-    pub text: String,
-    pub tone: HarmTone,
-}
-
-/// The weight of a line, for formats that have colours.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum HarmTone {
-    /// A bounce, an error, or wrong data.
-    Harm,
-    /// A wait, which every failover has.
-    Wait,
-    /// A zero, or an unknown count.
-    Absent,
-}
-
-impl HarmLine {
-    fn new(text: impl Into<String>, tone: HarmTone) -> HarmLine {
-        HarmLine {
-            text: text.into(),
-            tone,
-        }
-    }
-
-    fn of_count(count: Option<u64>) -> HarmLine {
-        match count {
-            None => HarmLine::new(UNKNOWN, HarmTone::Absent),
-            Some(0) => HarmLine::new("0", HarmTone::Absent),
-            Some(count) => HarmLine::new(grouped(count), HarmTone::Harm),
-        }
-    }
-
-    fn of_wait(nanos: Option<u64>) -> HarmLine {
-        match nanos {
-            None => HarmLine::new(NOTHING, HarmTone::Absent),
-            Some(0) => HarmLine::new("0", HarmTone::Absent),
-            Some(nanos) => HarmLine::new(short_span(nanos), HarmTone::Wait),
-        }
+/// Returns the line of a count, followed by `suffix`.
+fn of_count(count: Option<u64>, suffix: &str) -> RichText {
+    match count {
+        None => absent(&format!("{UNKNOWN}{suffix}")),
+        Some(0) => absent("0"),
+        Some(count) => harm(grouped(count) + suffix),
     }
 }
 
-impl HarmColumn {
-    fn new(head: &[&str], align: TextAlign) -> HarmColumn {
-        HarmColumn {
-            head: head.iter().map(|&line| line.to_owned()).collect(),
-            align,
-        }
+/// Every failover has a wait, so it gets no colour.
+fn of_wait(nanos: Option<u64>) -> RichText {
+    match nanos {
+        None => absent(NOTHING),
+        Some(0) => absent("0"),
+        Some(nanos) => short_span(nanos).into(),
     }
 }
 
-impl HarmGrid {
-    /// Lays out `table`. A single client group gets a column for each kind of harm. Several groups
-    /// get a column each, which lists the harm that they have suffered.
-    pub fn new(table: &HarmTable) -> HarmGrid {
-        // The scenarios of `--side-by-side` need not have the same groups.
-        let groups = table.rows.iter().flat_map(|row| &row.groups);
-        let names: Vec<&str> = groups.map(|group| &*group.group).unique().collect();
-        let has_one_group = names.len() == 1;
+/// Returns the table and the explanation of its cells. A single client group gets a column for each
+/// kind of harm. Several groups get a column each, which lists the harm that they have suffered.
+pub fn tabulate(harms: &HarmTable) -> (Table, String) {
+    // The scenarios of `--side-by-side` need not have the same groups.
+    let groups = harms.rows.iter().flat_map(|row| &row.groups);
+    let names: Vec<&str> = groups.map(|group| &*group.group).unique().collect();
+    let has_one_group = names.len() == 1;
+    let has_inconclusive = harms.rows.iter().any(|row| row.inconclusive > 0);
 
-        let mut columns = vec![HarmColumn::new(&["flagged", "runs"], TextAlign::Right)];
-        let has_inconclusive = table.rows.iter().any(|row| row.inconclusive > 0);
+    let mut table = Table::new("The harm to the clients")
+        .text("")
+        .number("flagged runs");
+    if has_inconclusive {
+        table = table.number("inconclusive runs");
+    }
+    table = if has_one_group {
+        let heads = [
+            "bounced clients",
+            "read wait",
+            "write wait",
+            "lost writes",
+            "stale reads",
+        ];
+        table.numbers(heads).text("errors")
+    } else {
+        table.texts(&names)
+    };
+
+    for row in &harms.rows {
+        let mut cells = vec![
+            vec![RichText::from(&row.label)],
+            vec![of_count(Some(row.flagged), "")],
+        ];
         if has_inconclusive {
-            columns.push(HarmColumn::new(&["inconclusive", "runs"], TextAlign::Right));
+            cells.push(vec![of_count(Some(row.inconclusive), "")]);
         }
-        if has_one_group {
-            columns.extend(columns_of_harms());
-        } else {
-            columns.extend(
-                names
-                    .iter()
-                    .map(|name| HarmColumn::new(&[name], TextAlign::Left)),
-            );
+        for name in &names {
+            match row.groups.iter().find(|group| group.group == *name) {
+                Some(group) if has_one_group => cells.extend(cells_of_harms(group)),
+                Some(group) => cells.push(cell_of_group(group)),
+                None => cells.push(vec![absent("absent")]),
+            }
         }
-
-        let row = |row: &HarmRow| {
-            let mut cells = vec![vec![HarmLine::of_count(Some(row.flagged))]];
-            if has_inconclusive {
-                cells.push(vec![HarmLine::of_count(Some(row.inconclusive))]);
-            }
-            for name in &names {
-                match row.groups.iter().find(|group| group.group == *name) {
-                    Some(group) if has_one_group => cells.extend(cells_of_harms(group)),
-                    Some(group) => cells.push(cell_of_group(group)),
-                    None => cells.push(vec![HarmLine::new("absent", HarmTone::Absent)]),
-                }
-            }
-            cells.resize_with(columns.len(), Vec::new);
-            let (choice, case) = match &row.standing {
-                Some(standing) => (standing.choice.clone(), standing.case.clone()),
-                None => (row.label.clone(), String::new()),
-            };
-            HarmGridRow {
-                label: row.label.clone(),
-                choice,
-                case,
-                cells,
-            }
-        };
-        let rows: Vec<HarmGridRow> = table.rows.iter().map(row).collect();
-
-        let caption = caption(table, &rows, has_one_group);
-        HarmGrid {
-            columns,
-            rows,
-            caption,
-        }
+        cells.resize_with(table.columns.len(), Vec::new);
+        table.row(cells.into_iter().map(Cell::of_lines));
     }
+
+    let caption = caption(harms, &table, has_one_group);
+    (table, caption)
 }
 
-/// Returns the columns for [`cells_of_harms`].
-fn columns_of_harms() -> [HarmColumn; 6] {
-    [
-        HarmColumn::new(&["bounced", "clients"], TextAlign::Right),
-        HarmColumn::new(&["read", "wait"], TextAlign::Right),
-        HarmColumn::new(&["write", "wait"], TextAlign::Right),
-        HarmColumn::new(&["lost", "writes"], TextAlign::Right),
-        HarmColumn::new(&["stale", "reads"], TextAlign::Right),
-        HarmColumn::new(&["errors"], TextAlign::Left),
-    ]
-}
-
-fn cells_of_harms(group: &GroupHarm) -> [Vec<HarmLine>; 6] {
+fn cells_of_harms(group: &GroupHarm) -> [Vec<RichText>; 6] {
     let mut errors = error_lines(group);
     if errors.is_empty() {
-        errors.push(HarmLine::of_count(Some(0)));
+        errors.push(absent("0"));
     }
     [
-        vec![HarmLine::of_count(group.bounced_clients)],
-        vec![HarmLine::of_wait(group.read_wait_ns)],
-        vec![HarmLine::of_wait(group.write_wait_ns)],
-        vec![HarmLine::of_count(group.lost_writes)],
-        vec![HarmLine::of_count(group.stale_reads)],
+        vec![of_count(group.bounced_clients, "")],
+        vec![of_wait(group.read_wait_ns)],
+        vec![of_wait(group.write_wait_ns)],
+        vec![of_count(group.lost_writes, "")],
+        vec![of_count(group.stale_reads, "")],
         errors,
     ]
 }
 
 /// Lists the harm to a group, the worst first. It leaves out only what is known to be zero.
-fn cell_of_group(group: &GroupHarm) -> Vec<HarmLine> {
+fn cell_of_group(group: &GroupHarm) -> Vec<RichText> {
     let counted = |count: Option<u64>, what: &str| {
-        let line = HarmLine::of_count(count);
-        (count != Some(0)).then(|| HarmLine::new(format!("{} {what}", line.text), line.tone))
+        (count != Some(0)).then(|| of_count(count, &format!(" {what}")))
     };
-    let mut lines: Vec<HarmLine> = [
+    let mut lines: Vec<RichText> = [
         counted(group.lost_writes, "lost"),
         counted(group.stale_reads, "stale"),
         counted(group.bounced_clients, "bounced"),
@@ -200,29 +131,28 @@ fn cell_of_group(group: &GroupHarm) -> Vec<HarmLine> {
     };
     for (words, nanos) in waits {
         if nanos > 0 {
-            let text = format!("{words} {}", short_span(nanos));
-            lines.push(HarmLine::new(text, HarmTone::Wait));
+            lines.push(format!("{words} {}", short_span(nanos)).into());
         }
     }
 
     if lines.is_empty() {
-        lines.push(HarmLine::new(NOTHING, HarmTone::Absent));
+        lines.push(absent(NOTHING));
     }
     lines
 }
 
 /// Returns a line for each error code, the most frequent first, and one for unfinished commands.
-fn error_lines(group: &GroupHarm) -> Vec<HarmLine> {
+fn error_lines(group: &GroupHarm) -> Vec<RichText> {
     let errors = group.errors.iter().map(|(code, count)| (&**code, *count));
     errors
         .sorted_by_key(|(_, count)| Reverse(*count))
         .chain([("unfinished", group.unfinished_commands)])
         .filter(|(_, count)| *count > 0)
-        .map(|(what, count)| HarmLine::new(format!("{} {what}", grouped(count)), HarmTone::Harm))
+        .map(|(what, count)| harm(format!("{} {what}", grouped(count))))
         .collect()
 }
 
-fn caption(table: &HarmTable, rows: &[HarmGridRow], has_one_group: bool) -> String {
+fn caption(table: &HarmTable, cells: &Table, has_one_group: bool) -> String {
     let runs = count(table.rows.first().map_or(0, |row| row.runs), "run");
     let mut caption = if has_one_group {
         format!("Counts are totals over {runs}.")
@@ -231,8 +161,12 @@ fn caption(table: &HarmTable, rows: &[HarmGridRow], has_one_group: bool) -> Stri
     };
     caption += " A wait is the longest time that a client went unserved.";
 
-    let mut lines = rows.iter().flat_map(|row| row.cells.iter().flatten());
-    if lines.any(|line| line.text.starts_with(UNKNOWN)) {
+    let mut lines = cells
+        .rows
+        .iter()
+        .flat_map(|row| &row[1..])
+        .flat_map(|cell| &cell.lines);
+    if lines.any(|line| line.plain().starts_with(UNKNOWN)) {
         caption += &format!(" {UNKNOWN} means that the runs could not measure it.");
     }
     caption
@@ -244,24 +178,29 @@ pub fn stale_read_note(table: &HarmTable) -> Option<String> {
         let mut counts = row.groups.iter().filter_map(|group| group.stale_reads);
         row.allows_stale_reads && counts.all(|count| count == 0)
     };
-    let labels: Vec<&String> = (table.rows.iter().filter(shows_none))
-        .map(|row| {
-            row.standing
-                .as_ref()
-                .map_or(&row.label, |standing| &standing.choice)
-        })
-        .unique()
-        .collect();
+    let (rows, others): (Vec<_>, Vec<_>) = table.rows.iter().partition(shows_none);
 
     // A risk that all rows share is no reason to choose among them.
     let is_shared = table.rows.iter().all(|row| row.allows_stale_reads);
-    if labels.is_empty() || (is_shared && table.rows.len() > 1) {
+    if rows.is_empty() || (is_shared && table.rows.len() > 1) {
         return None;
     }
+
+    // A choice stands for its rows only if it has the risk in every case.
+    let choice = |row: &HarmRow| Some(row.standing.as_ref()?.choice.clone());
+    let labels = rows.iter().map(|row| {
+        let is_general = |own: &String| others.iter().all(|row| choice(row).as_ref() != Some(own));
+        choice(row).filter(is_general).unwrap_or(row.label.clone())
+    });
+    let mut groups = rows.iter().flat_map(|row| &row.groups);
+    let evidence = if groups.all(|group| group.stale_reads.is_some()) {
+        "show none, but the scenario `stale-reads` does"
+    } else {
+        "could not rule them out"
+    };
     Some(format!(
-        "Stale reads are possible under {}: the demoted primary answers reads. These runs show \
-         none, but the scenario `stale-reads` does.",
-        labels.iter().join(", ")
+        "Stale reads are possible under {}: the demoted primary answers reads. These runs {evidence}.",
+        labels.unique().join(", ")
     ))
 }
 
@@ -346,8 +285,8 @@ mod tests {
 
     use super::*;
 
-    fn texts(lines: &[HarmLine]) -> Vec<&str> {
-        lines.iter().map(|line| &*line.text).collect()
+    fn texts(lines: &[RichText]) -> Vec<String> {
+        lines.iter().map(RichText::plain).collect()
     }
 
     #[test]
@@ -370,7 +309,7 @@ mod tests {
             ]
         );
         let cells = cells_of_harms(&group);
-        let figures: Vec<&str> = cells[..5].iter().flat_map(|cell| texts(cell)).collect();
+        let figures: Vec<String> = cells[..5].iter().flat_map(|cell| texts(cell)).collect();
         assert_eq!(figures, ["0", "-", "2ms", "?", "0"]);
     }
 }

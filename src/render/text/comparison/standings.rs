@@ -7,6 +7,7 @@ use rebound_batch::compare::{
 use rebound_trial::chance::DECIDING_SEEDS;
 
 use super::conclusion::{COSTS, describe_verdicts};
+use super::harms::too_few_seeds_note;
 use super::rows::{spread, sum, value};
 use super::variants::name;
 
@@ -14,6 +15,8 @@ use super::variants::name;
 pub struct Standings {
     /// The sentences about all cases together.
     pub answer: String,
+    pub is_grid: bool,
+    /// Empty for a grid in which no row is beaten.
     pub cases: Vec<CaseStandings>,
 }
 
@@ -34,8 +37,9 @@ struct RankedRow<'a> {
 impl Standings {
     /// Returns `None` for `--suggest`, and for the reports of earlier releases.
     pub fn of(report: &CompareReport) -> Option<Standings> {
+        let table = report.tables.first()?;
         let mut rows = Vec::new();
-        for (harm, scenario) in report.tables.first()?.rows.iter().zip(&report.scenarios) {
+        for (harm, scenario) in table.rows.iter().zip(&report.scenarios) {
             rows.push(RankedRow {
                 standing: harm.standing.as_ref()?,
                 harm,
@@ -50,20 +54,38 @@ impl Standings {
                 .map(RankedRow::describe)
                 .collect(),
         });
-        let cases: Vec<CaseStandings> = cases.collect();
+        let mut cases: Vec<CaseStandings> = cases.collect();
+        let is_grid = cases.len() > 1;
+        let is_ranked = !rows.iter().all(RankedRow::is_unbeaten);
 
         let mut answer = String::new();
-        if report.seeds.done < DECIDING_SEEDS {
-            answer += &format!("It takes {DECIDING_SEEDS} seeds to show that a row is beaten. ");
+        let is_undecided = !is_ranked && too_few_seeds_note(table).is_some();
+        if report.seeds.done < DECIDING_SEEDS || is_undecided {
+            answer += &format!(
+                "The seeds are too few to rank the rows. It takes {DECIDING_SEEDS} seeds with a \
+                 difference to show that a row is beaten: run more with --seeds. "
+            );
         }
-        if cases.len() > 1 {
+        if is_grid {
             answer += &in_every_case(&rows, "clean", RankedRow::is_clean);
+        }
+        if !is_grid {
+            answer += "No other row beats these in every harm:";
+        } else if is_ranked {
             answer += &in_every_case(&rows, "unbeaten", RankedRow::is_unbeaten);
             answer += "In each case, no other row beats these in every harm:";
         } else {
-            answer += "No other row beats these in every harm:";
+            answer += "These runs show no row to be beaten.";
+            if rows.iter().any(|row| row.standing.is_hand_over_untested) {
+                answer += " In some rows, no request tested the hand-over.";
+            }
+            cases.clear();
         }
-        Some(Standings { answer, cases })
+        Some(Standings {
+            answer,
+            is_grid,
+            cases,
+        })
     }
 }
 
@@ -127,7 +149,7 @@ impl RankedRow<'_> {
         }
 
         if self.standing.is_hand_over_untested {
-            text += ". No request met a hand-over, so none was tested";
+            text += ". No request tested its hand-over";
         }
         text + "."
     }

@@ -290,9 +290,13 @@ pub fn warning(plan: &Plan, versions: &[&'static Behaviour]) -> Option<String> {
     if versions.iter().all(|version| version.binaries().is_some()) {
         return None;
     }
+
+    // Real servers refuse a stated rule.
+    let advice = |sentence| plan.stated_rule().map_or(sentence, |_| "");
     if let Some(setting) = plan.unsimulated_setting() {
         return Some(format!(
-            "The model's figures do not apply: {setting}, which it does not simulate. Use --server."
+            "The model's figures do not apply: {setting}, which it does not simulate.{}",
+            advice(" Use --server.")
         ));
     }
 
@@ -312,7 +316,8 @@ pub fn warning(plan: &Plan, versions: &[&'static Behaviour]) -> Option<String> {
 
     let reasons = reasons.join("; ");
     Some(format!(
-        "The model may differ from real servers here: {reasons}. Confirm it with --server."
+        "The model may differ from real servers here: {reasons}.{}",
+        advice(" Confirm it with --server.")
     ))
 }
 

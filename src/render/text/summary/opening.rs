@@ -23,6 +23,8 @@ use crate::render::text::format::{
 use crate::render::text::summary::{Abbreviations, bounces, outages, short_time, traffic};
 use crate::render::text::{latency, programs};
 
+const UNTESTED_RULE: &str = "The stated rule was not tested: it applied to no request.";
+
 /// The opening paragraphs of a report.
 pub struct SummaryOpening {
     /// Paragraphs on requested events that did not happen, the most serious first.
@@ -49,7 +51,7 @@ impl SummaryOpening {
             bounced_clients: report.bounced_clients.as_deref(),
             most_bounces_with_forwards: count_of_cause(&report.causes, Cause::Forwarded)
                 .map(|_| report.bounces.max),
-            hand_overs: report.hand_overs,
+            hand_overs: describe_hand_overs(report.hand_overs, report.stated_rule.is_some()),
             lost_pops: count_of_cause(&report.causes, Cause::LostPop)
                 .map_or(0, |count| count.findings),
             has_real_clients: !report.traffic.is_empty() || !report.programs.is_empty(),
@@ -60,8 +62,12 @@ impl SummaryOpening {
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
         };
+        let mut caveats = run_caveats(report);
+        if report.has_untested_rule() {
+            caveats.push(UNTESTED_RULE.to_owned());
+        }
         SummaryOpening {
-            caveats: run_caveats(report),
+            caveats,
             impact: totals.describe_impact(),
         }
     }
@@ -83,7 +89,7 @@ impl SummaryOpening {
             bounced_clients: None,
             most_bounces_with_forwards: count_of_cause(&report.causes, Cause::Forwarded)
                 .map(|_| report.bounces.max),
-            hand_overs: report.hand_overs,
+            hand_overs: describe_hand_overs(report.hand_overs, report.stated_rule.is_some()),
             lost_pops: count_of_cause(&report.causes, Cause::LostPop)
                 .map_or(0, |count| count.findings),
             has_real_clients: programs::options(&report.overrides).is_some(),
@@ -147,6 +153,10 @@ impl SummaryOpening {
             ));
         }
 
+        if report.stated_rule.is_some() && report.hand_overs.is_some_and(|met| met.requests == 0) {
+            caveats.push(UNTESTED_RULE.to_owned());
+        }
+
         let open_questions = [
             (
                 Cause::UnknownInput,
@@ -186,14 +196,6 @@ impl SummaryOpening {
         caveats.extend(steps.take(EXPLAINED_STEPS).map(step_count));
         caveats
     }
-
-    /// Returns all paragraphs in the order in which they are read.
-    pub fn paragraphs(&self) -> impl Iterator<Item = &str> {
-        self.caveats
-            .iter()
-            .chain([&self.impact])
-            .map(String::as_str)
-    }
 }
 
 /// Returns the numbers of lost writes that `WAIT` had confirmed, and that it had failed to confirm.
@@ -202,8 +204,15 @@ fn count_lost_after_wait<T>(causes: &Causes<T>, findings: impl Fn(&T) -> u64) ->
         .map(|cause| count_of_cause(causes, cause).map_or(0, &findings))
 }
 
-/// Says how many requests met a hand-over. Without any, a clean result says nothing about it.
-fn describe_hand_overs(counts: HandOverCounts) -> String {
+/// Says how many requests met a hand-over, or the stated rule. Without any, a clean result says
+/// nothing about it. For a rule, that is a caveat.
+fn describe_hand_overs(counts: Option<HandOverCounts>, has_rule: bool) -> Option<String> {
+    let counts = counts?;
+    if has_rule {
+        let requests = count(counts.requests, "request");
+        return (counts.requests > 0).then(|| format!("The stated rule applied to {requests}."));
+    }
+
     let hand_overs = match counts.total {
         1 => "the hand-over".to_owned(),
         total if counts.met == 0 || counts.met == total => {
@@ -215,11 +224,11 @@ fn describe_hand_overs(counts: HandOverCounts) -> String {
             grouped(total)
         ),
     };
-    match (counts.requests, counts.total) {
+    Some(match (counts.requests, counts.total) {
         (0, 1) => "The hand-over was not tested: no request met it.".to_owned(),
         (0, _) => format!("The hand-over was not tested: no request met {hand_overs}."),
         (requests, _) => format!("{} met {hand_overs}.", count(requests, "request")),
-    }
+    })
 }
 
 /// Says in how many seeds a step took effect, and why it did not in one of the others.
@@ -312,7 +321,7 @@ struct ClientImpactMetrics<'a> {
     bounced_clients: Option<&'a [BouncedClient]>,
     /// The highest number of bounces of one command, if some commands bounced by being forwarded.
     most_bounces_with_forwards: Option<u64>,
-    hand_overs: Option<HandOverCounts>,
+    hand_overs: Option<String>,
     lost_pops: u64,
     has_real_clients: bool,
     has_unknowns: bool,
@@ -414,7 +423,7 @@ impl ClientImpactMetrics<'_> {
         sentences.extend(traffic);
         sentences.extend(short_outage);
         sentences.extend(self.describe_safety().map(str::to_owned));
-        sentences.extend(self.hand_overs.map(describe_hand_overs));
+        sentences.extend(self.hand_overs.clone());
         sentences.join(" ")
     }
 

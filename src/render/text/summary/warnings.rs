@@ -8,13 +8,12 @@ use rebound_sim::client::{ClientLibraryPreset, preset};
 use rebound_sim::results::{CheckId, ClientGroupReport, RunReport, WriteCounts};
 use rebound_sim::scenario::default_preset;
 use rebound_sim::scenario::{Action, ClientGroup, Plan, floating_version_notice};
-use rebound_sim::valkey::{Behaviour, Command, is_newer_than_model, nearest_version};
+use rebound_sim::valkey::{Behaviour, Command, RuleMoment, is_newer_than_model, nearest_version};
 use rebound_view::join_names;
 
-use crate::output::{Output, Style};
 use crate::render::text::format::count;
 use crate::render::text::programs;
-use crate::render::text::summary::{model_limits, paragraph};
+use crate::render::text::summary::model_limits;
 
 /// The versions that a command simulates.
 #[derive(Copy, Clone)]
@@ -69,9 +68,14 @@ pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> 
 
 /// Says that the scenario's stated rule is a proposal, if it has one.
 pub fn proposal(plan: &Plan) -> Option<String> {
-    let warning = "A stated rule is a proposal: it runs only on the model, and was not compared \
-                   with a real server.";
-    plan.stated_rule().map(|_| warning.to_owned())
+    let mut warning = "A stated rule is a proposal: it runs only on the model, and was not \
+                       compared with a real server."
+        .to_owned();
+    if plan.stated_rule()?.covers(RuleMoment::Target) {
+        warning += " With a case for `target`, the old primary also announces the failover, which \
+                    changes its timing.";
+    }
+    Some(warning)
 }
 
 /// Returns a warning for each preset whose unverified values may have shaped the result.
@@ -104,13 +108,6 @@ pub fn of_result(plan: &Plan, groups: &[ClientGroupReport], writes: &WriteCounts
         warnings.extend((!names.is_empty()).then_some(warning));
     }
     warnings.into_iter().unique().collect()
-}
-
-/// Formats one warning for a terminal.
-pub fn text(out: &Output, warning: &str) -> String {
-    const LABEL: &str = "warning:";
-    let text = paragraph(&format!("{LABEL} {warning}"), "");
-    text.replacen(LABEL, &out.paint(Style::Warning, LABEL), 1)
 }
 
 /// Returns the preset of a simulated group of clients.

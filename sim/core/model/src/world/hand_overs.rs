@@ -16,6 +16,8 @@ pub(super) struct HandOverTracker {
     open: Vec<OpenHandOver>,
     /// By host: its latest request that was counted. This is the fast path of a bouncing request.
     latest: Vec<Option<u32>>,
+    /// The requests to which the stated rule has applied.
+    ruled: BTreeSet<(HostId, u32)>,
     counts: HandOverCounts,
 }
 
@@ -32,12 +34,19 @@ impl HandOverTracker {
             plan: Arc::clone(plan),
             open: Vec::new(),
             latest: Vec::new(),
+            ruled: BTreeSet::new(),
             counts: HandOverCounts::default(),
         }
     }
 
-    /// Returns the counts, if a hand-over has begun.
+    /// Returns the counts, if a hand-over has begun or the scenario states a rule.
     pub(super) fn counts(&self) -> Option<HandOverCounts> {
+        if self.plan.stated_rule().is_some() {
+            return Some(HandOverCounts {
+                requests: self.ruled.len() as u64,
+                ..self.counts
+            });
+        }
         (self.counts.total > 0).then_some(self.counts)
     }
 
@@ -47,9 +56,13 @@ impl HandOverTracker {
             peer,
             number,
             belief,
+            is_ruled,
             ..
         } = *event
         {
+            if is_ruled && let Some(number) = number {
+                self.ruled.insert((peer, number));
+            }
             if !self.open.is_empty() && self.latest.get(peer.0 as usize) != Some(&number) {
                 self.on_request(node, belief.role, peer, number);
             }

@@ -232,7 +232,7 @@ impl TraceRecorder {
         let traffic = ObservedRun::of(plan).map_or(&[][..], |observed| &observed.traffic);
         let lost_messages = &self.checks.findings.lost_messages;
 
-        RunReport {
+        let mut report = RunReport {
             schema: RunReport::SCHEMA.to_owned(),
             scenario: plan.name.clone(),
             scenario_hash: format!("{:032x}", plan.hash),
@@ -279,7 +279,11 @@ impl TraceRecorder {
                 .collect(),
             bounced_clients: None,
             harm: None,
+        };
+        if verdict == Verdict::Clean && report.has_untested_rule() {
+            report.verdict = Verdict::Inconclusive;
         }
+        report
     }
 
     /// Returns the verdict. A finding flags the run even if a step failed or a check is undecided.

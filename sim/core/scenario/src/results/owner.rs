@@ -77,7 +77,9 @@ impl RunReport {
             .any(|finding| finding.counts_against(owners))
         {
             Verdict::Flagged
-        } else if checks.any(CheckId::is_inconclusive) || self.steps.iter().any(StepReport::failed)
+        } else if checks.any(CheckId::is_inconclusive)
+            || self.steps.iter().any(StepReport::failed)
+            || self.has_untested_rule()
         {
             Verdict::Inconclusive
         } else {

@@ -227,7 +227,8 @@ pub struct HandOverCounts {
     /// The hand-overs that at least one request met.
     pub met: u64,
     /// The commands that reached the old primary during a hand-over, or its target before the
-    /// promotion. A command counts once for each hand-over.
+    /// promotion. A command counts once for each hand-over. If the scenario states a rule, these
+    /// are instead the commands to which the rule applied.
     pub requests: u64,
 }
 
@@ -306,6 +307,21 @@ pub struct Finding {
 impl RunReport {
     /// The value of [`RunReport::schema`].
     pub const SCHEMA: &str = "rebound.run/1";
+
+    /// Returns whether the scenario states a rule that applied to no request of this run.
+    pub fn has_untested_rule(&self) -> bool {
+        self.stated_rule.is_some() && self.hand_overs.is_none_or(|counts| counts.requests == 0)
+    }
+
+    /// Returns the verdict as one of several seeds, of which only one needs to test a stated rule.
+    pub fn verdict_among_seeds(&self) -> Verdict {
+        let is_sound = self.findings_total.is_empty() && !self.steps.iter().any(StepReport::failed);
+        if self.has_untested_rule() && is_sound {
+            Verdict::Clean
+        } else {
+            self.verdict
+        }
+    }
 
     /// Returns whether two executions of one run agree. What a real program prints and the
     /// processor time that it takes may differ.

@@ -184,11 +184,21 @@ pub struct VerdictCounts {
     pub clean: u64,
     /// At least one finding.
     pub flagged: u64,
-    /// No finding, but a step did not take effect or a budget ran out.
+    /// No finding, but a step did not take effect, a budget ran out, or no run tested a stated rule.
     pub inconclusive: u64,
 }
 
 impl VerdictCounts {
+    /// Returns the final counts. No run is clean if all of them left a stated rule untested.
+    #[must_use]
+    pub fn with_untested_runs(&self, untested: u64) -> VerdictCounts {
+        let mut counts = self.clone();
+        if untested == self.total() {
+            counts.inconclusive += std::mem::take(&mut counts.clean);
+        }
+        counts
+    }
+
     /// Adds the counts of `others`.
     pub fn add(&mut self, others: &VerdictCounts) {
         self.clean += others.clean;

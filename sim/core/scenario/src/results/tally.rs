@@ -80,6 +80,11 @@ pub struct SweepTally {
     runs_with_counted_hand_overs: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     stated_rule: Option<String>,
+    /// The runs that left the stated rule untested, and the lowest of them that are not flagged.
+    #[serde(default)]
+    untested_runs: u64,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    untested: Vec<SeedTraceHash>,
 }
 
 /// A seed and the hash of its run's trace.
@@ -110,7 +115,11 @@ impl SweepTally {
             trace_hash: run.trace_hash.clone(),
         };
 
-        match run.verdict {
+        self.untested_runs += u64::from(run.has_untested_rule());
+        if run.has_untested_rule() && run.verdict != Verdict::Flagged {
+            keep_lowest(&mut self.untested, [seed_and_hash()]);
+        }
+        match run.verdict_among_seeds() {
             Verdict::Clean => self.verdicts.clean += 1,
             Verdict::Flagged => {
                 self.verdicts.flagged += 1;
@@ -181,6 +190,8 @@ impl SweepTally {
         self.further_flagged.extend(other.further_flagged);
         self.add_flagged(other.flagged);
         keep_lowest(&mut self.inconclusive, other.inconclusive);
+        keep_lowest(&mut self.untested, other.untested);
+        self.untested_runs += other.untested_runs;
         keep_worst(&mut self.worst, other.worst);
 
         add_counts(&mut self.findings, &other.findings);
@@ -336,7 +347,15 @@ impl SweepTally {
         } else {
             NotableRuns::default()
         };
-        let has_hand_overs = self.runs_with_counted_hand_overs == done && self.hand_overs.total > 0;
+        let has_hand_overs = self.runs_with_counted_hand_overs == done
+            && (self.hand_overs.total > 0 || self.stated_rule.is_some());
+
+        let verdicts = self.verdicts.with_untested_runs(self.untested_runs);
+        let inconclusive = if self.untested_runs == done {
+            &self.untested
+        } else {
+            &self.inconclusive
+        };
 
         SweepReport {
             schema: SweepReport::SCHEMA.to_owned(),
@@ -354,12 +373,12 @@ impl SweepTally {
                 to: of.seeds.end.to_string(),
                 done,
             },
-            verdicts: self.verdicts.clone(),
+            verdicts: verdicts.clone(),
             steps: self.steps.clone(),
             stopped: self.stopped.clone(),
             checks_off: self.checks_off.clone(),
             flagged_seeds,
-            inconclusive_seeds: list(self.verdicts.inconclusive, &self.inconclusive),
+            inconclusive_seeds: list(verdicts.inconclusive, inconclusive),
             worst_seeds: self
                 .worst
                 .iter()

@@ -90,14 +90,17 @@ impl Plan {
     /// Returns this plan with `stale-read` on, for a job that counts stale reads. A scenario that
     /// sets `enabled` keeps its choice, and the values of real clients do not identify their writes.
     pub fn with_stale_read_check(self: &Arc<Plan>) -> Arc<Plan> {
-        let is_stated = self.written["checks"]["stale-read"]["enabled"].is_boolean();
-        if is_stated || self.has_external_clients() {
+        if self.states_stale_read_check() || self.has_external_clients() {
             return Arc::clone(self);
         }
 
         let mut plan = Plan::clone(self);
         plan.checks.stale_read.enabled = true;
         Arc::new(plan)
+    }
+
+    pub(super) fn states_stale_read_check(&self) -> bool {
+        self.written["checks"]["stale-read"]["enabled"].is_boolean()
     }
 
     /// Returns whether `group` has chosen to read from replicas, so that its stale reads are no

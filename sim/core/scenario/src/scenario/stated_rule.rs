@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rebound_engine::Duration;
 use rebound_server::text::{no_such, quoted};
 use rebound_server::valkey::{
-    Behaviour, ErrorKind, HandOverRule, RuleAction, RuleCase, RuleMoment, RuleResponse,
+    Behaviour, ErrorKind, HandOverRule, RuleAccess, RuleAction, RuleCase, RuleMoment, RuleResponse,
     RuleSelector,
 };
 use serde_json::Value;
@@ -37,13 +37,35 @@ impl Plan {
     pub fn stated_rule(&self) -> Option<&HandOverRule> {
         self.nodes.first()?.config.rule.as_deref()
     }
+
+    /// Returns the keys and values of `--set` that remove the stated rule, and keep the checks.
+    pub fn rule_removal(&self) -> Vec<(&'static str, &'static str)> {
+        let mut settings = vec![("rule", NO_RULE)];
+        if self.checks.stale_read.enabled {
+            settings.push(("stale-read", "yes"));
+        }
+        settings
+    }
+
+    /// Returns whether the stated rule lets a replica answer reads.
+    pub(super) fn rule_serves_reads(&self) -> bool {
+        let mut cases = self.stated_rule().into_iter().flat_map(HandOverRule::cases);
+        cases.any(|(case, response)| {
+            case.access == RuleAccess::Reads && response.action == RuleAction::Serve
+        })
+    }
 }
 
 /// Checks all rules of a scenario, and returns the one that `rule` selects.
 pub(super) fn resolve(scenario: &ScenarioFile) -> Result<Option<HandOverRule>, FieldError> {
     let mut named = BTreeMap::new();
     for (name, written) in &scenario.rules {
-        named.insert(name.as_str(), parse(&format!("rules.{name}"), &written.0)?);
+        let path = format!("rules.{name}");
+        if name == NO_RULE || Behaviour::named(name).is_some() {
+            let message = "this name already selects a version's rule: expected another name";
+            return Err(FieldError::new(path, message));
+        }
+        named.insert(name.as_str(), parse(&path, &written.0)?);
     }
 
     let Some(written) = &scenario.rule else {
@@ -124,10 +146,12 @@ fn combine(lines: &[(RuleSelector, RuleResponse)]) -> Result<HandOverRule, Strin
                 clients: Some(case.clients),
             };
             let [rival, best, exact] = [*rival, best.0, exact].map(|of| of.words().join(" "));
-            return Err(format!(
-                "\"{rival}\" and \"{best}\" have different actions for \"{exact}\": expected one \
-                 line for that case"
-            ));
+            let problem = if rival == best {
+                format!("\"{best}\" is stated twice")
+            } else {
+                format!("\"{rival}\" and \"{best}\" have different actions for \"{exact}\"")
+            };
+            return Err(format!("{problem}: expected one line for that case"));
         }
         rule.set(case, best.1);
     }

@@ -501,6 +501,8 @@ pub enum ServerEvent {
         verdict: GateVerdict,
         /// The node's role, failover state and link state at that time.
         belief: ReplicationStatus,
+        /// True if the scenario's stated rule has a case for the command.
+        is_ruled: bool,
     },
     /// Postponed commands are released to run again.
     Released {
@@ -574,7 +576,7 @@ pub enum ServerEvent {
 }
 
 hashed!(enum ServerEvent {
-    Gate { peer, command, belief, verdict, number },
+    Gate { peer, command, belief, verdict, number; not is_ruled = false },
     Released { commands; not peer = None },
     Role { role, link, replid, offset, primary; not claim = None },
     Failover { state, how, target },

@@ -200,6 +200,7 @@ fn gate(node: u16, command: u32, verdict: GateVerdict) -> Event {
             command: CommandKind::Get,
             verdict,
             belief: ReplicationStatus::default(),
+            is_ruled: false,
         },
     )
 }

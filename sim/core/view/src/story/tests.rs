@@ -89,6 +89,7 @@ fn gate(
             command,
             verdict,
             belief: status,
+            is_ruled: false,
         },
     )
 }
@@ -398,6 +399,7 @@ fn acknowledgements_and_repetitions_are_left_out() {
                 command,
                 verdict: GateVerdict::Passed,
                 belief: ReplicationStatus::default(),
+                is_ruled: false,
             },
         )
     };
@@ -448,6 +450,7 @@ fn operator_commands_are_shown_with_their_replies() {
                 command,
                 verdict,
                 belief: ReplicationStatus::default(),
+                is_ruled: false,
             },
         )
     };

@@ -93,6 +93,8 @@ pub(crate) enum Edit {
     Recipe,
     /// Proposed rules of the server, on top of the scenario's version.
     Proposal(&'static [ProposedRule]),
+    /// The removal of the scenario's stated rule.
+    NoRule,
     /// No scenario can show it.
     InWords,
 }
@@ -222,6 +224,7 @@ impl Remedy {
             | Edit::Clients { .. }
             | Edit::Recipe
             | Edit::Proposal(_)
+            | Edit::NoRule
             | Edit::InWords => ScenarioPatch::default(),
         }
     }

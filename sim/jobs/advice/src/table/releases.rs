@@ -28,6 +28,15 @@ const PROPOSAL: Remedy = Remedy {
 
 pub(super) const ROWS: &[Remedy] = &[
     Remedy {
+        name: "no-stated-rule",
+        causes: &[Finding(Cause::Forwarded), Symptom::Disruption],
+        applies: |at| at.plan.stated_rule().is_some(),
+        edit: Edit::NoRule,
+        sentence: Fixed("Change or drop the stated rule: `rule=none` leaves it to the version."),
+        price: "It gives up what the rule gains.",
+        ..ROW
+    },
+    Remedy {
         name: "upgrade-to-hold-commands",
         // The old primary knows that its target is still a replica, so it should not redirect.
         causes: &[Finding(Cause::HandOver)],

@@ -153,9 +153,7 @@ fn each_row_has_its_own_name_a_cause_and_its_words() {
 #[test]
 fn each_known_cause_of_a_bounce_has_a_remedy() {
     for cause in Cause::iter() {
-        // Only a scenario's own rule forwards commands.
-        let has_no_remedy = matches!(cause, Cause::UnknownRedirects | Cause::Forwarded);
-        if cause.check() == CheckId::Bounce && !has_no_remedy {
+        if cause.check() == CheckId::Bounce && cause != Cause::UnknownRedirects {
             let symptom = Symptom::Finding(cause);
             assert!(
                 Remedy::all().any(|remedy| remedy.causes.contains(&symptom)),

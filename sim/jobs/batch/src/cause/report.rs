@@ -48,6 +48,9 @@ pub struct RootCauseReport {
     /// there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needed_steps: Vec<NeededEvent>,
+    /// The stated rule, if the run without it lacks the finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub needed_rule: Option<NeededEvent>,
     /// The first step or random fault that the finding does not need. Omitted if it needs them all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub needless_step: Option<NeededEvent>,
@@ -165,6 +168,7 @@ impl RootCauseReport {
             steps: Vec::new(),
             losses: None,
             needed_steps: Vec::new(),
+            needed_rule: None,
             needless_step: None,
             needed_choices: Vec::new(),
             delays: None,

@@ -108,6 +108,9 @@ impl RegressionTask {
         if !is_inconclusive {
             return None;
         }
+        if run.has_untested_rule() {
+            return Some("the stated rule applied to no request".to_owned());
+        }
 
         let is_idle = |cause: &str| {
             [Cause::Untouched, Cause::NoCommands]

@@ -34,6 +34,8 @@ pub(crate) struct ExpectationTally<'a> {
     failed_step: Option<String>,
     /// True if the runs had one binary for all the versions of the scenario.
     lacks_upgrade: bool,
+    /// True if no run has been flagged or has tested the stated rule.
+    is_untested: bool,
 }
 
 impl<'a> ExpectationTally<'a> {
@@ -55,11 +57,14 @@ impl<'a> ExpectationTally<'a> {
             first_inconclusive: None,
             failed_step: None,
             lacks_upgrade: false,
+            is_untested: false,
         }
     }
 
     /// Adds the report of the run with `seed`.
     pub fn add(&mut self, seed: u64, run: &RunReport) {
+        let is_untested = run.has_untested_rule() && run.verdict != Verdict::Flagged;
+        self.is_untested = is_untested && (self.is_untested || self.runs == 0);
         self.runs += 1;
         self.first.get_or_insert(seed);
         self.max_chain = self.max_chain.max(run.hops.max_chain);
@@ -73,7 +78,7 @@ impl<'a> ExpectationTally<'a> {
         // An expectation for the model describes the model, whatever defects real servers have.
         if run.count_findings(Cause::SameBinary) > 0 {
             self.lacks_upgrade = true;
-        } else if run.verdict == Verdict::Inconclusive
+        } else if run.verdict_among_seeds() == Verdict::Inconclusive
             && run.count_findings(Cause::MissingDefect) == 0
         {
             self.inconclusive += 1;
@@ -133,7 +138,7 @@ impl<'a> ExpectationTally<'a> {
             ),
             ExpectedVerdict::Clean | ExpectedVerdict::Flagged => (!self.verdict_holds(), false),
         };
-        if is_refuted || !self.problems.is_empty() {
+        if is_refuted || self.is_untested || !self.problems.is_empty() {
             CheckOutcome::Failed
         } else if is_open || self.lacks_upgrade || !self.has_expected_chain_length() {
             CheckOutcome::NotJudged
@@ -205,6 +210,9 @@ impl<'a> ExpectationTally<'a> {
         let mut text = format!("{} of {} runs flagged", self.flagged_runs, self.runs);
         if self.inconclusive > 0 {
             text.push_str(&format!(", {} inconclusive", self.inconclusive));
+        }
+        if self.is_untested {
+            text.push_str(", but the stated rule applied to no request");
         }
         if let Some(step) = &self.failed_step {
             text.push_str(&format!(" ({step})"));

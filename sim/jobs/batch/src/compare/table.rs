@@ -29,6 +29,9 @@ struct VersionTally {
     read_outages: BTreeMap<u64, u64>,
     write_outages: BTreeMap<u64, u64>,
     verdicts: VerdictCounts,
+    /// The runs that left the stated rule untested.
+    #[serde(default)]
+    untested_runs: u64,
     /// Empty in format version 1, as is `groups`.
     #[serde(default)]
     found: FindingsTally,
@@ -65,6 +68,7 @@ impl VersionTally {
         }
 
         self.verdicts.add(&later.verdicts);
+        self.untested_runs += later.untested_runs;
         self.found.append(&later.found);
         ClientGroupTally::merge_all(&mut self.groups, &later.groups);
         for (code, count) in later.errors {
@@ -128,7 +132,8 @@ impl ComparisonTallies {
                 *column.write_outages.entry(*outage).or_default() += 1;
             }
 
-            match report.verdict {
+            column.untested_runs += u64::from(report.has_untested_rule());
+            match report.verdict_among_seeds() {
                 Verdict::Clean => column.verdicts.clean += 1,
                 Verdict::Flagged => {
                     column.verdicts.flagged += 1;
@@ -216,7 +221,7 @@ impl ComparisonTallies {
             VersionResults {
                 version: version.name.to_owned(),
                 not_compared: plan.and_then(|plan| plan.not_compared(version)),
-                verdicts: column.verdicts.clone(),
+                verdicts: column.verdicts.with_untested_runs(column.untested_runs),
                 steps: column.steps.clone(),
                 findings: column.found.report(),
                 figures: figures
@@ -258,8 +263,7 @@ impl ComparisonTallies {
             .enumerate()
             .map(|(index, ((column, version), results))| {
                 let is_baseline = index == 0;
-                let rule = plan.and_then(Plan::stated_rule);
-                (column.harms).report(version.name, version, rule, results, is_baseline)
+                (column.harms).report(version.name, version, plan, results, is_baseline)
             });
         HarmTable {
             rows: rows.collect(),

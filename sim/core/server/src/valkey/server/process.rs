@@ -491,7 +491,16 @@ impl Server {
             command,
             verdict,
             belief: self.replication_status(),
+            is_ruled: turn.config.rule.is_some() && self.is_ruled(slot, command, turn),
         }));
+    }
+
+    #[cold]
+    fn is_ruled(&self, slot: ConnSlot, kind: CommandKind, turn: &EventLoopTurn<'_>) -> bool {
+        let gate = Gate::StatedRule;
+        let flags = self.effective_flags(slot, kind, turn);
+        self.evaluate_gate(gate, slot, kind, flags, turn) == CommandGateDecision::FollowRule
+            && self.rule_response(gate, slot, flags, turn).is_some()
     }
 }
 

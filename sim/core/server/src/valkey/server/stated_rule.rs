@@ -75,7 +75,7 @@ impl Server {
 
     /// Returns the case of a command, with the response of the rule of `gate`, if that has one.
     #[inline]
-    fn rule_response(
+    pub(super) fn rule_response(
         &self,
         gate: Gate,
         slot: ConnSlot,

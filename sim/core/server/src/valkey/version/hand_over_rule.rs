@@ -223,15 +223,14 @@ impl HandOverRule {
         responses.any(|response| response.action == RuleAction::Forward)
     }
 
-    /// Returns whether any hold of the rule has a limit.
-    pub fn has_hold_limit(&self) -> bool {
-        let mut responses = self.0.iter().flatten();
-        responses.any(|response| response.hold_limit.is_some())
+    /// Returns the stated cases in their order, with their responses.
+    pub fn cases(&self) -> impl Iterator<Item = (RuleCase, RuleResponse)> {
+        RuleCase::all().filter_map(|case| Some((case, self.response(case)?)))
     }
 
     /// Returns whether the rule states a case of `moment`.
     pub fn covers(&self, moment: RuleMoment) -> bool {
-        RuleCase::all().any(|case| case.moment == moment && self.response(case).is_some())
+        self.cases().any(|(case, _)| case.moment == moment)
     }
 
     /// Returns the rule as lines of a scenario, such as `hand-over writes: hold`.

@@ -34,8 +34,8 @@ pub struct HarmRow {
     pub inconclusive: u64,
     /// The client groups, in the scenario's order.
     pub groups: Vec<GroupHarm>,
-    /// True if the runs had a hand-over, in which this version lets the demoted primary answer
-    /// reads. Those can be stale, even if none of these runs shows it.
+    /// True if the runs had a hand-over, in which the demoted primary answers the reads of some
+    /// client group. Those can be stale, even if none of these runs shows it.
     pub allows_stale_reads: bool,
     /// Each check that has findings here or in the baseline. Null for the baseline, and if an
     /// earlier release ran some of the seeds.
@@ -55,7 +55,7 @@ pub struct RowStanding {
     pub choice: String,
     /// The choices of this case that are clearly better in some harm, and worse in none.
     pub beaten_by: Vec<String>,
-    /// True if the row has a hand-over or a stated rule, but no request met a hand-over.
+    /// True if no request met the row's stated rule or, without one, its hand-over.
     pub is_hand_over_untested: bool,
 }
 

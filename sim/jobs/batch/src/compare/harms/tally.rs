@@ -5,9 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_pool::sinks::metrics::{Metric, RunMetrics};
 use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{CheckId, ClientGroupReport, LatencyAndOutageReport, RunReport};
-use rebound_sim::valkey::{
-    Behaviour, HandOverRule, RuleAccess, RuleAction, RuleCase, RuleClients, RuleMoment,
-};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{Behaviour, RuleAccess, RuleAction, RuleCase, RuleClients, RuleMoment};
 use serde::{Deserialize, Serialize};
 
 use super::report::{FindingChange, FindingTrend, GroupHarm, HarmRow};
@@ -125,12 +124,12 @@ impl HarmTally {
         }
     }
 
-    /// Returns the row for `results`, which are those of the same runs under `version` and `rule`.
+    /// Returns the row for `results`, which are those of the same runs of `plan` under `version`.
     pub fn report(
         &self,
         label: &str,
         version: &Behaviour,
-        rule: Option<&HandOverRule>,
+        plan: Option<&Plan>,
         results: &VersionResults,
         is_baseline: bool,
     ) -> HarmRow {
@@ -151,13 +150,16 @@ impl HarmTally {
 
         let hand_overs = results.figures.get(Metric::HandOver.name());
         let had_hand_over = hand_overs.is_some_and(|hand_overs| hand_overs.max > 0);
+        let is_exposed = |(index, group): (usize, &ClientGroupReport)| {
+            group.reads.latency.count > 0 && answers_reads_when_demoted(version, plan, index)
+        };
         HarmRow {
             label: label.to_owned(),
             runs,
             flagged: results.verdicts.flagged,
             inconclusive: results.verdicts.inconclusive,
             groups: groups.collect(),
-            allows_stale_reads: had_hand_over && answers_reads_when_demoted(version, rule),
+            allows_stale_reads: had_hand_over && results.groups.iter().enumerate().any(is_exposed),
             against_first: (is_complete && !is_baseline).then(|| changes.collect()),
             standing: None,
         }
@@ -175,19 +177,20 @@ fn has_finding(check: CheckId, (report, metrics): &(RunReport, RunMetrics)) -> O
     }
 }
 
-/// Returns whether the old primary answers reads during a hand-over, in which the target may
-/// already accept writes.
-fn answers_reads_when_demoted(version: &Behaviour, rule: Option<&HandOverRule>) -> bool {
+/// Returns whether the old primary answers the reads of a client group during a hand-over, in which
+/// the target may already accept writes. A group whose policy is unknown counts as capable.
+fn answers_reads_when_demoted(version: &Behaviour, plan: Option<&Plan>, group: usize) -> bool {
+    let group = plan.and_then(|plan| plan.modelled_groups().get(group));
     let case = RuleCase {
         moment: RuleMoment::HandOver,
         access: RuleAccess::Reads,
-        clients: if version.capa {
+        clients: if version.capa && group.is_none_or(|group| group.policy.capa) {
             RuleClients::Capable
         } else {
             RuleClients::Plain
         },
     };
-    let stated = rule.and_then(|rule| rule.response(case));
+    let stated = plan.and_then(|plan| plan.stated_rule()?.response(case));
     let response = stated.or(version.hand_over_rule().response(case));
     response.is_some_and(|response| response.action == RuleAction::Serve)
 }

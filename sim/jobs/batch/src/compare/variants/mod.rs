@@ -104,7 +104,7 @@ pub fn compare_variants(
             of_case.push(harms.against_first(index).report(
                 &summary.label,
                 variant.version,
-                variant.plan.stated_rule(),
+                Some(&variant.plan),
                 &scenario.versions[0],
                 baseline.is_none(),
             ));
@@ -169,10 +169,7 @@ fn standing(
         case: variant.case.clone(),
         choice: variant.choice.clone(),
         beaten_by: better.map(|other| case[other].choice.clone()).collect(),
-        is_hand_over_untested: match harms.met_requests(index) {
-            Some(requests) => requests == 0,
-            None => variant.plan.stated_rule().is_some(),
-        },
+        is_hand_over_untested: harms.met_requests(index) == Some(0),
     }
 }
 

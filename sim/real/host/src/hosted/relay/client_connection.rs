@@ -155,6 +155,7 @@ impl ServerSideClientConnection {
             command: request.command.kind(),
             verdict,
             belief: replication,
+            is_ruled: false,
         }
     }
 
