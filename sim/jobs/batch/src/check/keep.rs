@@ -1,5 +1,6 @@
 //! `check --keep`: rewrites the regression file to expect the current results.
 
+use itertools::Itertools;
 use rebound_engine::Schedule;
 use rebound_sim::results::{CheckOutcome, RunReport, ScenarioTestResult, Verdict};
 use rebound_sim::trace::NoTrace;
@@ -7,19 +8,18 @@ use rebound_sim::world::ScenarioRunner;
 
 use super::execute::JudgedTask;
 use super::file::RegressionEntry;
-use super::schedule_files::MAX_INLINE_CHOICES;
 use super::tasks::{PinnedTask, RegressionTask, RegressionTaskKind};
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
-use crate::shrink::{ChoicesToReset, by_count};
+use crate::shrink::{ChoicesToReset, likely_parts, replay_cost};
 
 /// The events to simulate in reducing one schedule. Unlike a time limit, this gives every machine
-/// the same file. A schedule that is still large is stored as it is.
+/// the same file.
 const EVENT_BUDGET: u64 = 1_000_000;
 
-/// The trials that a schedule gets beyond that budget while it is too long for its entry. They
-/// suffice to bisect for a single choice.
-const EXTRA_TRIALS: u64 = 30;
+/// The most choices of a stored schedule. A finding that needs more depends on the timing of the
+/// whole run, which another model version would not repeat.
+const MAX_CHOICES: usize = 2_000;
 
 /// Updates the entries that were judged, and marks their items as passed. Returns the items that
 /// are new or had not passed, as they were judged before. A run that has tested nothing is not kept.
@@ -91,7 +91,8 @@ fn with_further_runs(
     entry
 }
 
-/// Returns the entry that expects `run`, with a schedule that reproduces its findings.
+/// Returns the entry that expects `run`, with a schedule that reproduces its findings if the budget
+/// finds a small one.
 fn with_schedule(
     mut entry: RegressionEntry,
     item: &RegressionTask,
@@ -121,55 +122,45 @@ fn with_schedule(
             return Some(schedule);
         }
 
+        // The budget would not pay for recording the run and for one trial.
+        if 2 * run.events > EVENT_BUDGET {
+            return None;
+        }
         let complete = match &item.plan.choices {
             Some(choices) => Schedule::clone(choices),
             None => runner.record(seed, &mut NoTrace).1.into_iter().collect(),
         };
-        let trials = (EVENT_BUDGET / run.events.max(1)).min(200);
-        if !reproduces(runner, &complete) {
-            return None;
-        }
-        Some(reduce(complete, trials, |schedule| {
-            reproduces(runner, schedule)
-        }))
+
+        let mut spent = 0;
+        let mut trial = |schedule: &Schedule| {
+            spent += item.plan.work_of(run.events) + replay_cost(schedule);
+            (spent <= EVENT_BUDGET).then(|| reproduces(runner, schedule))
+        };
+        let mut starts = likely_parts(&complete, run).collect_vec();
+        starts.push(complete);
+        let start = starts
+            .into_iter()
+            .find(|start| trial(start) == Some(true))?;
+        let reduced = reduce(start, trial);
+        (reduced.choices.len() <= MAX_CHOICES).then_some(reduced)
     })?;
     Ok(entry)
 }
 
-/// Removes choices from `schedule` while `reproduces` holds: first whole kinds of choice, then ever
-/// smaller slices. A complete schedule has megabytes, and a finding rarely needs more than a few
-/// choices.
-fn reduce(
-    mut schedule: Schedule,
-    max_trials: u64,
-    mut reproduces: impl FnMut(&Schedule) -> bool,
-) -> Schedule {
-    let mut trials = 0;
-    let may_try = |trials, schedule: &Schedule| {
-        let is_too_long = schedule.choices.len() > MAX_INLINE_CHOICES;
-        trials < max_trials || (is_too_long && trials < max_trials + EXTRA_TRIALS)
-    };
-
-    // A trial's cost grows with the schedule, so the most frequent kinds go first.
-    for kind in by_count(schedule.choices.keys().map(|name| &name.what)) {
-        let candidate = ChoicesToReset::Kind(kind).without(&schedule);
-        trials += 1;
-        if reproduces(&candidate) {
-            schedule = candidate;
-        }
-    }
-
+/// Removes ever smaller slices from `schedule`. `trial` tells whether a schedule reproduces the
+/// findings, or returns `None` to end the search.
+fn reduce(mut schedule: Schedule, mut trial: impl FnMut(&Schedule) -> Option<bool>) -> Schedule {
     let mut width = schedule.choices.len();
     while width > 1 {
         width = width.div_ceil(2);
         let mut start = 0;
-        while start < schedule.choices.len() && may_try(trials, &schedule) {
+        // The empty schedule is known to fail.
+        while start < schedule.choices.len() && width < schedule.choices.len() {
             let candidate = ChoicesToReset::Indices(start..start + width).without(&schedule);
-            trials += 1;
-            if reproduces(&candidate) {
-                schedule = candidate;
-            } else {
-                start += width;
+            match trial(&candidate) {
+                Some(true) => schedule = candidate,
+                Some(false) => start += width,
+                None => return schedule,
             }
         }
     }
@@ -190,9 +181,9 @@ mod tests {
             .map(|text| (name(&text), ChoiceValue::Number(1)))
             .collect();
         let needed = [name("b delay 17"), name("b delay 403")];
-        let reduced = reduce(all, 200, |schedule| {
+        let reduced = reduce(all, |schedule| {
             let mut needed = needed.iter();
-            needed.all(|name| schedule.choices.contains_key(name))
+            Some(needed.all(|name| schedule.choices.contains_key(name)))
         });
         assert!(reduced.choices.keys().eq(&needed), "{reduced:?}");
     }

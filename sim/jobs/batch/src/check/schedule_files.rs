@@ -12,7 +12,7 @@ use crate::files::{self, FileError};
 const FOLDER: &str = "schedules";
 
 /// The most choices that an entry lists itself.
-pub(super) const MAX_INLINE_CHOICES: usize = 12;
+const MAX_INLINE_CHOICES: usize = 12;
 
 /// Reads the schedules that the entries of the regression file `file` refer to.
 pub(super) fn load(file: &Path, entries: &mut [RegressionEntry]) -> Result<(), Error> {

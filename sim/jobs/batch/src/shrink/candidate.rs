@@ -5,12 +5,14 @@ use std::sync::Arc;
 
 use rebound_engine::Schedule;
 use rebound_sim::results::{CheckId, FindingIdentity, Harm, RunReport, StepOutcome, StepReport};
-use rebound_sim::scenario::{ActionKind, ActionTarget, Plan, StepTiming, validate_document};
+use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::choices::replay_cost;
+use super::steps::NeededStep;
 use crate::panics::catch_panic;
 
 /// A run without a seed: a scenario as JSON, and its non-default choices.
@@ -51,7 +53,7 @@ pub(super) struct ShrinkGoal {
     /// finding without any is then rejected, because its finding has another reason.
     pub by_steps: bool,
     /// The steps without which the original run lacks the finding, as `cause` reports them.
-    pub needed_steps: Vec<StepOutline>,
+    pub needed_steps: Vec<NeededStep>,
     /// The plan that is being minimised. Its programs take part in every candidate.
     pub original: Arc<Plan>,
 }
@@ -62,39 +64,15 @@ pub(super) struct ShrinkHeadline {
     pub worst_harm: Option<Harm>,
 }
 
-/// The parts of a needed step that no edit may remove. Its times and arguments can still shrink.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct StepOutline {
-    action: ActionKind,
-    node: Option<String>,
-    /// True if it waits for a state or an event, which may be what relates it to another step.
-    waits: bool,
-}
-
-impl StepOutline {
-    pub(super) fn of(plan: &Plan, index: usize) -> StepOutline {
-        let step = &plan.timeline[index];
-        let mut node = None;
-        if let ActionTarget::Node(id) = step.action.target() {
-            node = Some(plan.node_name(id).to_owned());
-        }
-        StepOutline {
-            action: step.action.kind(),
-            node,
-            waits: matches!(
-                step.occasion,
-                StepTiming::When { .. } | StepTiming::Then(Some(_))
-            ),
-        }
-    }
-}
-
 impl ShrinkGoal {
-    /// Returns whether `plan` has the needed steps, in their order.
-    fn has_needed_steps(&self, plan: &Plan) -> bool {
-        let mut steps = (0..plan.timeline.len()).map(|index| StepOutline::of(plan, index));
+    /// Returns the plan of a candidate with the original programs, if it is valid and has the needed
+    /// steps in their order.
+    pub(super) fn plan_of(&self, candidate: &ShrinkCandidate) -> Option<Plan> {
+        let plan = candidate.plan()?.with_programs_of(&self.original).ok()?;
+        let mut steps = 0..plan.timeline.len();
         let mut needed = self.needed_steps.iter();
-        needed.all(|wanted| steps.any(|step| step == *wanted))
+        let has_all = needed.all(|step| steps.any(|index| step.matches(&plan, index)));
+        has_all.then_some(plan)
     }
 
     /// Returns whether a run reproduces the original finding and its harm.
@@ -134,8 +112,8 @@ pub(crate) fn list<'v>(object: &'v Value, field: &str) -> &'v [Value] {
     object[field].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// The cost of building a world, in events of equal duration.
-const WORLD_COST: u64 = 1_000;
+/// The cost of validating a scenario, in events of equal duration.
+const VALIDATION_COST: u64 = 200;
 
 impl ShrinkCandidate {
     /// Returns a hash for deduplication, or `None` if hashing would take longer than running.
@@ -168,19 +146,6 @@ impl ShrinkCandidate {
         ShrinkCandidate {
             choices: Arc::new(met.map(|(name, answer)| (name.clone(), *answer)).collect()),
             scenario: self.scenario,
-        }
-    }
-
-    /// Returns the candidate without its timeline and faults.
-    pub(super) fn without_steps(&self) -> ShrinkCandidate {
-        let mut scenario = self.scenario.clone();
-        if let Some(fields) = scenario.as_object_mut() {
-            fields.remove("timeline");
-            fields.remove("faults");
-        }
-        ShrinkCandidate {
-            scenario,
-            choices: Arc::clone(&self.choices),
         }
     }
 
@@ -222,16 +187,13 @@ impl ShrinkCandidate {
 
     /// Looks for the finding, for the original's reason. A run that exceeds `most` is rejected.
     fn reproduce(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
-        if !self
-            .plan()
-            .is_some_and(|plan| wanted.has_needed_steps(&plan))
-        {
-            return ShrinkTrialResult::rejected(WORLD_COST / 10);
-        }
+        let Some(plan) = wanted.plan_of(self) else {
+            return ShrinkTrialResult::rejected(VALIDATION_COST);
+        };
 
-        let mut trial = self.run_once(wanted, most);
+        let mut trial = self.run_once(plan.clone(), wanted, most);
         if trial.reproduced.is_some() && wanted.by_steps {
-            let idle = self.without_steps().run_once(wanted, most);
+            let idle = self.run_without_steps(&plan, wanted, most);
             trial.cost += idle.cost;
             if idle.reproduced.is_some() {
                 trial.reproduced = None;
@@ -240,37 +202,42 @@ impl ShrinkCandidate {
         trial
     }
 
-    /// Runs the candidate once, with the original programs, and looks for the finding.
-    pub(crate) fn run_once(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
-        let plan = self
-            .plan()
-            .and_then(|plan| plan.with_programs_of(&wanted.original).ok());
-        let Some(mut plan) = plan else {
-            return ShrinkTrialResult::rejected(WORLD_COST / 10);
-        };
+    /// Looks for the finding in `plan` without its timeline and faults.
+    pub(super) fn run_without_steps(
+        &self,
+        plan: &Plan,
+        wanted: &ShrinkGoal,
+        most: ShrinkSizeLimit,
+    ) -> ShrinkTrialResult {
+        let mut idle = plan.with_steps(|_| false);
+        idle.faults.specs.clear();
+        self.run_once(idle, wanted, most)
+    }
 
+    /// Runs `plan` with the candidate's choices, and looks for the finding.
+    fn run_once(
+        &self,
+        mut plan: Plan,
+        wanted: &ShrinkGoal,
+        most: ShrinkSizeLimit,
+    ) -> ShrinkTrialResult {
         // The simulator then stops a candidate that grows too large, and reports its budget.
         plan.limits.max_events = plan.limits.max_events.min(most.events);
-        let version = plan.version;
-        // Each cluster node has a table of 16,384 slots.
-        let slots = plan.cluster.as_ref().map_or(0, |_| plan.nodes.len() as u64);
-        let world = WORLD_COST * (1 + slots);
+        let plan = Arc::new(plan);
 
         // Choices that the schedule omits take their defaults, so the seed 0 only labels the run.
         let run = catch_panic(|| {
-            let mut runner = ScenarioRunner::new(Arc::new(plan), version);
+            let mut runner = ScenarioRunner::new(Arc::clone(&plan), plan.version);
             let report = runner.follow(0, &self.choices, &mut NoTrace);
             let is_same_bug = wanted.is_met_by(&report);
             (report, is_same_bug)
         });
         // A panic is a different defect from the finding that is being preserved.
         let Ok((report, is_same_bug)) = run else {
-            return ShrinkTrialResult::rejected(WORLD_COST);
+            return ShrinkTrialResult::rejected(plan.work_of(0));
         };
 
-        // Copying and looking up a choice costs about four events.
-        let choices = 4 * self.choices.choices.len() as u64;
-        let cost = world + choices + report.events;
+        let cost = plan.work_of(report.events) + replay_cost(&self.choices);
 
         let is_small = report.commands.issued <= most.commands;
         let is_complete = !report

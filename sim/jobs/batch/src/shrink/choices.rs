@@ -4,12 +4,66 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use std::sync::Arc;
-
-use rebound_engine::{ChoiceValue, CompactSort, RandomChoiceName};
+use itertools::Itertools;
+use rebound_engine::{ChoiceValue, CompactSort, RandomChoiceName, Schedule};
+use rebound_sim::results::RunReport;
 
 use super::candidate::ShrinkCandidate;
 use super::edits::{ChoicesToReset, ShrinkEdit, simpler_durations};
+
+/// The kinds of choice that decide what a command is.
+const COMMAND_KINDS: [&str; 2] = ["kind", "key"];
+
+/// The kinds of choice that time each command and each segment.
+const TIMING_KINDS: [&str; 4] = ["think", "gap", "forward-delay", "backward-delay"];
+
+/// Returns the cost of copying and looking up the choices of a replay, in events of equal duration.
+pub(crate) fn replay_cost(schedule: &Schedule) -> u64 {
+    4 * schedule.choices.len() as u64
+}
+
+/// Returns the client in a choice's subject: `app/0` for `app/0>old`.
+pub(super) fn client_of(subject: &str) -> &str {
+    subject
+        .split_once('>')
+        .map_or(subject, |(client, _)| client)
+}
+
+/// Returns the parts of a run's schedule that most often suffice for its findings.
+///
+/// Each timing choice moves all later events, so a finding that survives the loss of all of them
+/// may not survive the loss of half.
+pub(crate) fn likely_parts(schedule: &Schedule, run: &RunReport) -> impl Iterator<Item = Schedule> {
+    let findings = run
+        .findings
+        .iter()
+        .unique_by(|finding| finding.check.name());
+    let clients = findings
+        .filter_map(|finding| finding.client.as_deref())
+        .collect_vec();
+
+    let is_affected = |name: &RandomChoiceName| clients.contains(&client_of(&name.subject));
+    let is_command = |name: &RandomChoiceName| COMMAND_KINDS.contains(&name.what.as_str());
+    let is_timing = |name: &RandomChoiceName| TIMING_KINDS.contains(&name.what.as_str());
+    let is_rare = |name: &RandomChoiceName| !is_command(name) && !is_timing(name);
+    let part = |stays: &dyn Fn(&RandomChoiceName) -> bool| -> Schedule {
+        let choices = schedule.choices.iter().filter(|(name, _)| stays(name));
+        choices
+            .map(|(name, answer)| (name.clone(), *answer))
+            .collect()
+    };
+
+    let parts = [
+        part(&|name| is_affected(name) && is_command(name)),
+        part(&is_rare),
+        part(&|name| is_affected(name) || is_rare(name)),
+        part(&|name| !is_timing(name)),
+    ];
+    let sizes = 1..schedule.choices.len();
+    parts
+        .into_iter()
+        .filter(move |part| sizes.contains(&part.choices.len()))
+}
 
 /// Resets all choices of one kind, or about one subject. The largest sets come first.
 pub(super) fn reset_by_kind_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
@@ -22,7 +76,7 @@ pub(super) fn reset_by_kind_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
 }
 
 /// Returns each name once, the most frequent first.
-pub(crate) fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
+fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
     let mut counts: BTreeMap<&String, usize> = BTreeMap::new();
     for name in names {
         *counts.entry(name).or_default() += 1;
@@ -43,7 +97,6 @@ pub(super) fn reset_block_edits(best: &ShrinkCandidate, length: usize) -> Vec<Sh
 
 /// Replaces each choice's value with simpler ones.
 pub(super) fn simpler_value_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
-    let schedule = &*best.choices;
     let simpler = |answer: &ChoiceValue| -> Vec<ChoiceValue> {
         match answer {
             ChoiceValue::Time(time) => simpler_durations(*time)
@@ -58,16 +111,11 @@ pub(super) fn simpler_value_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
             }
         }
     };
-    let with = |(name, answer): (&RandomChoiceName, ChoiceValue)| {
-        let mut other = schedule.clone();
-        other.choices.insert(name.clone(), answer);
-        ShrinkEdit::Choices(Arc::new(other))
-    };
-    let each = schedule.choices.iter();
-    let each = each.flat_map(|(name, answer)| {
-        simpler(answer)
-            .into_iter()
-            .map(move |answer| (name, answer))
-    });
-    each.map(with).collect()
+
+    let mut edits = Vec::new();
+    for (name, answer) in &best.choices.choices {
+        let edit = |answer| ShrinkEdit::Choice(name.clone(), answer);
+        edits.extend(simpler(answer).into_iter().map(edit));
+    }
+    edits
 }

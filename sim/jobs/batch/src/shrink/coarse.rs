@@ -13,9 +13,9 @@ use rebound_sim::valkey::ServerEvent;
 use rebound_sim::world::{ScenarioRunner, random_faults};
 use serde_json::{Value, json};
 
-use super::edits::{ChoicesToReset, ShrinkEdit, with_command_limit};
-
 use super::candidate::{ShrinkCandidate, list};
+use super::choices::{client_of, likely_parts};
+use super::edits::{ChoicesToReset, ShrinkEdit, with_command_limit};
 use super::search::Shrinker;
 
 /// The client that a finding concerns, and its command.
@@ -160,87 +160,52 @@ pub(super) fn at_state_change(search: &Shrinker<'_>) -> Vec<ShrinkEdit> {
     edits
 }
 
-/// Replaces a group with one of its clients that has a non-default choice.
-pub(super) fn one_of_group(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
-    const TRIED: usize = 8;
+/// Returns `scenario` with one field of every group's workload replaced.
+fn with_workloads(scenario: &Value, field: &str, value: &Value) -> Value {
+    let mut scenario = scenario.clone();
+    let groups = scenario.get_mut("clients").and_then(Value::as_array_mut);
+    for group in groups.into_iter().flatten() {
+        group["workload"][field] = value.clone();
+    }
+    scenario
+}
 
-    let mut edits = Vec::new();
-    for (index, group) in list(&best.scenario, "clients").iter().enumerate() {
-        let Some(name) = group.get("name").and_then(Value::as_str) else {
-            continue;
-        };
-        let of_group = format!("{name}/");
-        let names = best.choices.choices.keys();
-        let mut clients: BTreeSet<&str> = names.map(|name| client_of(&name.subject)).collect();
-        clients.retain(|client| client.starts_with(&of_group));
-        for client in clients.into_iter().take(TRIED) {
-            let mut scenario = best.scenario.clone();
-            let several = scenario["clients"][index].as_object_mut();
-            if several.and_then(|group| group.remove("count")).is_some() {
-                let choices = Arc::new(rename_client_choices(&best.choices, client));
-                edits.push(ShrinkEdit::Run(ShrinkCandidate { scenario, choices }));
-            }
+/// Returns `scenario` with clients that pause for about `think` after each command.
+fn with_pace(scenario: &Value, think: &str) -> Value {
+    with_workloads(scenario, "pace", &json!({"closed": {"think": think}}))
+}
+
+/// Slows all clients down. A finding may need a client that is connected throughout, but few of
+/// its commands.
+pub(super) fn slower_pace(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
+    let slower = |think| ShrinkEdit::Scenario(with_pace(&best.scenario, think));
+    ["10s", "3s", "1s", "300ms", "100ms"].map(slower).into()
+}
+
+/// Keeps all clients, with default choices or a likely part of the best candidate's. By default
+/// every command is the first of its mix, usually a read, so further variants only write.
+pub(super) fn with_few_choices(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<ShrinkEdit> {
+    let mut variants = Vec::new();
+    for &scenario in scenarios {
+        let writing = with_workloads(scenario, "mix", &json!({"set": 1}));
+        for scenario in [scenario.clone(), writing] {
+            variants.extend([
+                with_pace(&scenario, "1s"),
+                with_pace(&scenario, "100ms"),
+                scenario,
+            ]);
         }
     }
+    // Without modelled clients, they are all the same.
+    variants.dedup();
+
+    let parts = likely_parts(&search.best.choices, &search.report);
+    let mut edits = Vec::new();
+    for choices in [Schedule::default()].into_iter().chain(parts).map(Arc::new) {
+        let edit = |scenario: &Value| ShrinkEdit::run(scenario.clone(), &choices);
+        edits.extend(variants.iter().map(edit));
+    }
     edits
-}
-
-/// Keeps all clients, with default choices. By default every command is the first of its mix,
-/// usually a read, and all clients act at once. So further variants only write, or keep the
-/// recorded arrival times.
-pub(super) fn with_default_choices(scenario: &Value, recorded: &Schedule) -> Vec<ShrinkEdit> {
-    let mut writing = scenario.clone();
-    let groups = writing.get_mut("clients").and_then(Value::as_array_mut);
-    for group in groups.into_iter().flatten() {
-        group["workload"]["mix"] = json!({"set": 1});
-    }
-    let mut arrivals = recorded.clone();
-    arrivals.choices.retain(|name, _| name.what == "arrival");
-    let choices = [Arc::default(), Arc::new(arrivals)];
-    let each = choices
-        .iter()
-        .flat_map(|choices| [scenario, &writing].map(|one| ShrinkEdit::run(one.clone(), choices)));
-    each.collect()
-}
-
-/// Replaces the clients with one per node, each writing once shortly after a state change. A
-/// finding about nodes can depend on which of them acknowledged a write.
-pub(super) fn at_each_node(scenario: &Value) -> Vec<ShrinkEdit> {
-    let Some(group) = scenario.get("clients").and_then(|clients| clients.get(0)) else {
-        return Vec::new();
-    };
-
-    let mut writer = with_command_limit(group, 1);
-    if let Some(writer) = writer.as_object_mut() {
-        writer.remove("count");
-    }
-    writer["workload"]["mix"] = json!({"set": 1});
-
-    let mut without_clients = ShrinkCandidate {
-        scenario: scenario.clone(),
-        choices: Arc::default(),
-    };
-    without_clients.scenario["clients"] = json!([]);
-
-    let after = [1, 10, 100, 1_000].map(Duration::millis);
-    let instants = change_times(&without_clients);
-    let instants = instants
-        .iter()
-        .flat_map(|at| after.map(|after| at.since(Time::ZERO) + after));
-    let edit_at = |instant: Duration| {
-        let nodes = list(scenario, "nodes").iter();
-        let clients = nodes.enumerate().map(|(place, node)| {
-            let mut client = writer.clone();
-            client["name"] = json!(format!("at-{place}"));
-            client["start"] = node["name"].clone();
-            client["arrive"] = json!(instant);
-            client
-        });
-        let mut run = without_clients.clone();
-        run.scenario["clients"] = clients.collect();
-        ShrinkEdit::Run(run)
-    };
-    instants.map(edit_at).collect()
 }
 
 /// Delays each group's arrival to just before or after a state change, the latest first.
@@ -364,13 +329,6 @@ impl ClientNamedInFinding {
         }
         scenario
     }
-}
-
-/// Returns the client in a choice's subject: `app/0` for `app/0>old`.
-fn client_of(subject: &str) -> &str {
-    subject
-        .split_once('>')
-        .map_or(subject, |(client, _)| client)
 }
 
 /// Renames the choices of `client` as if it were the only member of its group, and drops those of

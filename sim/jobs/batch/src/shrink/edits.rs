@@ -4,12 +4,13 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use rebound_engine::{Duration, RandomChoiceName, Schedule};
+use rebound_engine::{ChoiceValue, Duration, RandomChoiceName, Schedule};
 use rebound_generate::parts::{JsonPath, JsonPathSegment, at, places, with, without};
 use rebound_sim::scenario::ActionKind;
 use serde_json::{Map, Value, json};
 
 use super::candidate::{ShrinkCandidate, list};
+use super::steps::StepsToRemove;
 
 /// A change to a candidate.
 #[derive(Clone, Debug)]
@@ -20,8 +21,10 @@ pub(super) enum ShrinkEdit {
     With(JsonPath, Value),
     /// Replaces the scenario.
     Scenario(Value),
-    /// Replaces the schedule.
-    Choices(Arc<Schedule>),
+    /// Removes timeline steps.
+    Steps(StepsToRemove),
+    /// Replaces the value of a choice.
+    Choice(RandomChoiceName, ChoiceValue),
     /// Resets some choices to their defaults.
     Reset(ChoicesToReset),
     /// Replaces the whole candidate.
@@ -41,7 +44,12 @@ impl ShrinkEdit {
             ShrinkEdit::Without(path) => same_choices(without(&best.scenario, path)),
             ShrinkEdit::With(path, part) => same_choices(with(&best.scenario, path, part.clone())),
             ShrinkEdit::Scenario(scenario) => same_choices(scenario.clone()),
-            ShrinkEdit::Choices(choices) => (best.scenario.clone(), Arc::clone(choices)),
+            ShrinkEdit::Steps(steps) => same_choices(steps.without(&best.scenario)),
+            ShrinkEdit::Choice(name, answer) => {
+                let mut schedule = Schedule::clone(&best.choices);
+                schedule.choices.insert(name.clone(), *answer);
+                (best.scenario.clone(), Arc::new(schedule))
+            }
             ShrinkEdit::Reset(set) => (best.scenario.clone(), Arc::new(set.without(&best.choices))),
             ShrinkEdit::Run(run) => return run.clone(),
         };
@@ -94,11 +102,12 @@ fn is_fixed(path: &JsonPath) -> bool {
     (path.len() == 1 && ends_in(path, &FIXED_FIELDS)) || ends_in(path, &["name"])
 }
 
-/// Removes each part of the scenario, containers before their contents.
+/// Removes each part of the scenario, containers before their contents. The end of the load stays,
+/// because a run without it is longer.
 pub(super) fn remove_part_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let places = places(&best.scenario).into_iter();
     places
-        .filter(|path| !is_fixed(path))
+        .filter(|path| !is_fixed(path) && !ends_in(path, &["phases", "load_until"]))
         .map(ShrinkEdit::Without)
         .collect()
 }
@@ -297,51 +306,52 @@ fn times_in(scenario: &Value, fields: &[&str]) -> DurationFields {
         .collect()
 }
 
+/// Maps the `old` times through `new`.
+fn with_times(
+    scenario: &Value,
+    old: &DurationFields,
+    new: impl Fn(Duration) -> Duration,
+) -> ShrinkEdit {
+    let change =
+        |scenario, (path, time): &(JsonPath, Duration)| with(&scenario, path, json!(new(*time)));
+    ShrinkEdit::Scenario(old.iter().fold(scenario.clone(), change))
+}
+
 /// Maps the `old` times through `new`, unless that adds significant digits.
 fn map_times(
     scenario: &Value,
     old: &DurationFields,
     new: impl Fn(Duration) -> Duration,
 ) -> Option<ShrinkEdit> {
-    let all_digits = |new: &dyn Fn(Duration) -> Duration| -> u32 {
-        old.iter()
-            .map(|(_, time)| significant_digits(new(*time)))
-            .sum()
-    };
-    if all_digits(&new) > all_digits(&|time| time) {
-        return None;
-    }
-    let change =
-        |scenario, (path, time): &(JsonPath, Duration)| with(&scenario, path, json!(new(*time)));
-    Some(ShrinkEdit::Scenario(
-        old.iter().fold(scenario.clone(), change),
-    ))
+    let times = || old.iter().map(|(_, time)| *time);
+    let before: u32 = times().map(significant_digits).sum();
+    let after: u32 = times().map(&new).map(significant_digits).sum();
+    (after <= before).then(|| with_times(scenario, old, new))
 }
 
-/// Changes several times at once: shifts all instants earlier, scales all times down, or shortens a
-/// pair by the same amount.
-fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
-    let leads = [1, 10, 100, 1_000].map(Duration::millis);
-    let instants = times_in(scenario, &INSTANTS);
-    let all: DurationFields = instants
-        .iter()
-        .cloned()
-        .chain(times_in(scenario, &span_fields()))
-        .collect();
+/// Returns the amounts that leave only a short, round time of `first`, the largest first.
+fn shifts(first: Duration) -> impl Iterator<Item = Duration> {
+    let leads = [1, 10, 100, 1_000].map(Duration::millis).into_iter();
+    leads
+        .filter(move |lead| *lead < first)
+        .map(move |lead| first - lead)
+}
 
-    // Subtracts the same amount from all `times`, so that `first` becomes each of the leads.
-    let shift = |first: Duration, times: &DurationFields| -> Vec<ShrinkEdit> {
-        let leads = leads.into_iter().filter(|lead| *lead < first);
-        leads
-            .filter_map(|lead| map_times(scenario, times, |time| time - (first - lead)))
-            .collect()
-    };
-
-    // The shift brings the first step or arrival close to zero. The phases move along.
+/// Removes the time before the first step or arrival. The phases move along.
+pub(super) fn earlier_start_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
+    let instants = times_in(&best.scenario, &INSTANTS);
     let starts = (instants.iter()).filter(|(path, _)| member(&path[0]) != Some("phases"));
     let first = starts.map(|(_, time)| *time).min().unwrap_or_default();
-    let mut edits = shift(first, &instants);
+    let shifted = |shift| with_times(&best.scenario, &instants, |time| time - shift);
+    shifts(first).map(shifted).collect()
+}
 
+/// Changes several times at once: scales all times down, or shortens a pair by the same amount.
+fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
+    let mut all = times_in(scenario, &INSTANTS);
+    all.extend(times_in(scenario, &span_fields()));
+
+    let mut edits = Vec::new();
     let divisors = [1_000, 100, 10].into_iter();
     edits.extend(divisors.filter_map(|divisor| {
         map_times(scenario, &all, |time| {
@@ -352,7 +362,8 @@ fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
     for (index, field) in all.iter().enumerate() {
         for other in &all[index + 1..] {
             let pair = vec![field.clone(), other.clone()];
-            edits.extend(shift(field.1.min(other.1), &pair));
+            let shortened = |shift| map_times(scenario, &pair, |time| time - shift);
+            edits.extend(shifts(field.1.min(other.1)).filter_map(shortened));
         }
     }
     edits
@@ -362,7 +373,7 @@ fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
 fn phases(scenario: &Value) -> Vec<ShrinkEdit> {
     let stated = scenario["phases"]["load_until"].as_str();
     let stated = stated.and_then(|text| Duration::parse(text).ok());
-    let ends = [10, 100, 500, 1_000, 2_000, 3_000, 4_000].map(Duration::millis);
+    let ends = [10, 100, 500, 1_000, 2_000, 4_000, 8_000, 15_000].map(Duration::millis);
     let is_earlier = |end: &Duration| stated.is_none_or(|stated| *end < stated);
 
     let ended = |end: Duration| {
@@ -427,13 +438,12 @@ mod tests {
             "clients": [{"arrive": "1500ms"}],
             "phases": {"load_until": "8s"},
         });
-        let ShrinkEdit::Scenario(first) = &joint_time_edits(&scenario)[0] else {
+        let choices = Arc::default();
+        let edits = earlier_start_edits(&ShrinkCandidate { scenario, choices });
+        let ShrinkEdit::Scenario(first) = &edits[2] else {
             panic!("no scenario");
         };
-        assert_eq!(
-            first["timeline"][0]["at"], "100ms",
-            "1ms would make 501ms of the arrival"
-        );
+        assert_eq!(first["timeline"][0]["at"], "100ms");
         assert_eq!(first["clients"][0]["arrive"], "600ms");
         assert_eq!(first["phases"]["load_until"], "7100ms");
     }

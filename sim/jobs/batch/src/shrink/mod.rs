@@ -10,6 +10,7 @@ mod output;
 mod search;
 mod size;
 mod slots;
+mod steps;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub(crate) use candidate::list;
-pub(crate) use choices::by_count;
+pub(crate) use choices::{likely_parts, replay_cost};
 pub(crate) use edits::ChoicesToReset;
 pub use output::text;
 pub(crate) use output::{describe_step, plain_text};
@@ -36,8 +37,10 @@ use crate::run_spec::RunSpec;
 use crate::selected_finding::select_finding;
 use crate::summary;
 
-use candidate::{ShrinkCandidate, ShrinkGoal, ShrinkHeadline, ShrinkSizeLimit, StepOutline};
+use candidate::{ShrinkCandidate, ShrinkGoal, ShrinkHeadline, ShrinkSizeLimit};
+use edits::ShrinkEdit;
 use search::{ShrinkInterruption, Shrinker};
+use steps::{NeededStep, StepsToRemove};
 
 /// The options of [`shrink`].
 pub struct ShrinkOptions {
@@ -125,15 +128,8 @@ pub fn shrink(
     let failure = (report.findings.iter())
         .find(|finding| finding.check == CheckId::ProgramFailed && options.check.is_none())
         .map(FindingIdentity::of_mechanism);
-    let scenario = strip_scenario(case);
-    // As timeline steps, random faults can be removed and retimed one by one. Only a run without a
-    // schedule has the faults that its seed draws.
-    let seeded = case.given_choices().is_none();
-    let fixed = seeded
-        .then(|| coarse::fix_random_faults(&scenario, plan, case.seed))
-        .flatten();
     let first = ShrinkCandidate {
-        scenario: scenario.clone(),
+        scenario: strip_scenario(case),
         choices: Arc::new(recorded.choices),
     };
     let before = size::candidate_size(&first, &report);
@@ -143,9 +139,8 @@ pub fn shrink(
     };
     let mut removals = remove_each_step(case, &report, finding, options.threads)?;
     removals.retain(|removal| removal.without != Recurrence::Same);
-    let needed_steps = removals
-        .iter()
-        .map(|removal| StepOutline::of(plan, removal.index));
+    let needed: Vec<usize> = removals.iter().map(|removal| removal.index).collect();
+    let needed_steps = (needed.iter()).map(|index| NeededStep::of(plan, *index, &needed));
     let mut wanted = ShrinkGoal {
         by_steps: false,
         needed_steps: needed_steps.collect(),
@@ -156,15 +151,11 @@ pub fn shrink(
     };
     // If the finding needs a step or fault, a candidate that has it without any has another cause,
     // and `by_steps` rejects it.
-    wanted.by_steps = first
-        .without_steps()
-        .run_once(&wanted, whole)
-        .reproduced
-        .is_none();
+    let idle = first.run_without_steps(plan, &wanted, whole);
+    wanted.by_steps = idle.reproduced.is_none();
 
     let mut search = Shrinker::new(wanted, first, report, options, observer);
-    let scenarios: Vec<&Value> = fixed.iter().chain([&scenario]).collect();
-    let complete = match reduce(&mut search, &scenarios) {
+    let complete = match reduce(&mut search, case) {
         Ok(()) => true,
         Err(ShrinkInterruption::Early) => false,
         Err(ShrinkInterruption::Failed(error)) => return Err(error),
@@ -212,62 +203,87 @@ fn strip_scenario(case: &RunSpec) -> Value {
     Value::Object(fields)
 }
 
-/// Applies all passes until none makes progress, starting from `scenarios`.
-fn reduce(search: &mut Shrinker<'_>, scenarios: &[&Value]) -> Result<(), ShrinkInterruption> {
-    reduce_coarsely(search, scenarios)?;
-    // `|` does not short-circuit, so every pass has its turn in each round.
-    while fewer_commands(search)? | reset_choices(search)? | simplify_scenario(search)? {}
+/// The most blocks into which the choices are divided while other passes still make progress.
+const FEW_BLOCKS: usize = 16;
+
+/// Applies all passes until none makes progress. Those that remove whole things come first, because
+/// they make every later trial cheaper.
+fn reduce(search: &mut Shrinker<'_>, case: &RunSpec) -> Result<(), ShrinkInterruption> {
+    reduce_coarsely(search, case)?;
+    loop {
+        // `|` does not short-circuit, so every pass has its turn in each round.
+        let kept = shorten_timeline(search)?
+            | reset_choices(search)?
+            | fewer_commands(search)?
+            | simplify_scenario(search)?;
+        if !kept && !simplify_each_choice(search)? {
+            return Ok(());
+        }
+    }
+}
+
+/// Returns the edits that remove steps from `best`, the largest first.
+fn step_edits(goal: &ShrinkGoal, best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
+    let sets = (goal.plan_of(best).into_iter())
+        .flat_map(|plan| StepsToRemove::all(plan, &best.choices, &goal.needed_steps));
+    sets.map(ShrinkEdit::Steps).collect()
+}
+
+/// Tries the largest reductions: only the needed steps, and then a single client, or all clients
+/// with few choices.
+fn reduce_coarsely(search: &mut Shrinker<'_>, case: &RunSpec) -> Result<(), ShrinkInterruption> {
+    let mut removals = step_edits(&search.goal, &search.best);
+    removals.truncate(1);
+    search.first_within(&removals, search.size_limit())?;
+
+    // As timeline steps, random faults can be removed and retimed one by one. Only a run without a
+    // schedule has the faults that its seed draws.
+    let scenario = search.best.scenario.clone();
+    let mut fixed = None;
+    if case.given_choices().is_none() {
+        fixed = coarse::fix_random_faults(&scenario, &case.plan, case.seed);
+    }
+    let scenarios: Vec<&Value> = fixed.iter().chain([&scenario]).collect();
+
+    let most = search.loose_size_limit();
+    let edits = coarse::only_client(search, &scenarios);
+    if search.first_within(&edits, most)?.is_none() {
+        search.first_within(&coarse::with_few_choices(search, &scenarios), most)?;
+    }
     Ok(())
 }
 
-/// Tries the largest reductions: a single client, or all clients with default choices.
-fn reduce_coarsely(
-    search: &mut Shrinker<'_>,
-    scenarios: &[&Value],
-) -> Result<(), ShrinkInterruption> {
-    let mut coarse_edits = coarse::only_client(search, scenarios);
-    for scenario in scenarios {
-        coarse_edits.extend(coarse::at_each_node(scenario));
-    }
-    for scenario in scenarios {
-        coarse_edits.extend(coarse::with_default_choices(scenario, &search.best.choices));
-    }
-    // With default choices, clients may issue more commands at first.
-    let ShrinkSizeLimit { events, commands } = search.size_limit();
-    let twice = ShrinkSizeLimit {
-        events: 2 * events,
-        commands: 2 * commands + 10,
-    };
-    search.first_within(&coarse_edits, twice)?;
-    search.pass(edits::add_limit_edits)?;
-    Ok(())
+/// Removes steps, the time after the finding, and the time before the first step.
+fn shorten_timeline(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> {
+    let goal = search.goal.clone();
+    let kept = search.pass(|best| step_edits(&goal, best))?
+        | search.pass(edits::add_limit_edits)?
+        | search.pass(edits::earlier_start_edits)?;
+    Ok(kept)
 }
 
 /// Tries to reduce the number of commands, or to keep a single one without random choices.
 fn fewer_commands(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> {
+    // These edits keep a command's key, so they would only undo what other passes have simplified.
+    let has_only_keys = (search.best.choices.choices.keys()).all(|name| name.what == "key");
     let ShrinkSizeLimit { events, commands } = search.size_limit();
-    if commands <= 1 && search.best.choices.choices.is_empty() {
+    if commands <= 1 && has_only_keys {
         return Ok(false);
     }
+
     let fewer = ShrinkSizeLimit {
         events,
         commands: commands.saturating_sub(1).max(1),
     };
-    let edits = coarse::only_client(search, &[&search.best.scenario]);
-    let mut kept = search.first_within(&edits, fewer)?.is_some()
-        || search
-            .first_within(&coarse::at_state_change(search), fewer)?
-            .is_some();
+    let mut edits = coarse::only_client(search, &[&search.best.scenario]);
     if commands > 1 {
-        kept = kept
-            || search
-                .first_within(&coarse::delay_arrivals(search), fewer)?
-                .is_some()
-            || search
-                .first_within(&edits::add_limit_edits(&search.best), fewer)?
-                .is_some();
+        edits.extend(coarse::slower_pace(&search.best));
     }
-    Ok(kept)
+    edits.extend(coarse::at_state_change(search));
+    if commands > 1 {
+        edits.extend(coarse::delay_arrivals(search));
+    }
+    Ok(search.first_within(&edits, fewer)?.is_some())
 }
 
 /// Resets choices to their defaults, in ever smaller sets.
@@ -275,15 +291,30 @@ fn reset_choices(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> 
     if search.best.choices.choices.is_empty() {
         return Ok(false);
     }
-    let mut kept = search.pass(coarse::one_kind_workload)?
-        | search.pass(coarse::one_of_group)?
-        | search.pass(choices::reset_by_kind_edits)?;
+    let edits = coarse::with_few_choices(search, &[&search.best.scenario]);
+    let kept = search
+        .first_within(&edits, search.loose_size_limit())?
+        .is_some()
+        | search.pass(coarse::one_kind_workload)?
+        | search.pass(choices::reset_by_kind_edits)?
+        | reset_blocks(search, FEW_BLOCKS)?;
+    Ok(kept)
+}
+
+/// Resets ever smaller blocks of choices, as long as there are at most `most_blocks`.
+fn reset_blocks(search: &mut Shrinker<'_>, most_blocks: usize) -> Result<bool, ShrinkInterruption> {
+    let mut kept = false;
     let mut length = search.best.choices.choices.len() / 2;
-    while length > 0 {
+    while length > 0 && search.best.choices.choices.len() / length <= most_blocks {
         kept |= search.pass(|best| choices::reset_block_edits(best, length))?;
         length /= 2;
     }
     Ok(kept)
+}
+
+/// Resets or rounds single choices, which takes several trials for each.
+fn simplify_each_choice(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> {
+    Ok(reset_blocks(search, usize::MAX)? || search.pass(choices::simpler_value_edits)?)
 }
 
 /// Removes and simplifies the rest of the scenario.
@@ -292,7 +323,6 @@ fn simplify_scenario(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterrupti
         | search.pass(edits::remove_argument_edits)?
         | search.pass(slots::fewer_slot_edits)?
         | search.pass(edits::lower_count_edits)?
-        | search.pass(edits::simpler_time_edits)?
-        | search.pass(choices::simpler_value_edits)?;
+        | search.pass(edits::simpler_time_edits)?;
     Ok(kept)
 }

@@ -72,16 +72,32 @@ pub(super) fn minimised_scenario(
 
 fn description(run: &ShrinkCandidate, same: &FindingSignature) -> String {
     let timeline = list(&run.scenario, "timeline");
-    let previous = std::iter::once(&Value::Null).chain(timeline);
+    let previous = |index: usize| timeline[..index].last().unwrap_or(&Value::Null);
     // A description is part of the scenario, whose hash must not change.
-    let steps = (timeline.iter().zip(previous))
-        .map(|(step, previous)| step_clause(step, previous, str::to_owned));
+    let steps = (timeline.iter().enumerate())
+        .map(|(index, step)| step_clause(step, previous(index), str::to_owned));
     let choices = run.choices.choices.iter();
     let choices = choices.map(|(name, answer)| describe_choice(name, *answer));
-    let sentences = steps
-        .chain(choices)
-        .map(|clause| to_sentence(&clause) + " ");
-    format!("{}It shows {same}.", sentences.collect::<String>())
+    let steps = first_sentences(steps, "steps");
+    let choices = first_sentences(choices, "random choices");
+    format!("{steps}{choices}It shows {same}.")
+}
+
+/// Makes a sentence of each of the first clauses, and counts the others as `things`.
+fn first_sentences(clauses: impl ExactSizeIterator<Item = String>, things: &str) -> String {
+    const MOST: usize = 3;
+
+    // The count takes a sentence too, so it never stands for a single clause.
+    let all = clauses.len();
+    let shown = if all <= MOST { all } else { MOST - 1 };
+    let mut text: String = clauses
+        .take(shown)
+        .map(|clause| to_sentence(&clause) + " ")
+        .collect();
+    if shown < all {
+        text += &format!("It has {} more {things}. ", all - shown);
+    }
+    text
 }
 
 fn to_sentence(clause: &str) -> String {
@@ -139,7 +155,9 @@ fn timing_clause(item: &Value, previous: &Value, spell: fn(&str) -> String) -> S
             "once the resharding has ended".to_owned()
         }
         (None, None) if awaits_previous => "once the previous step has succeeded".to_owned(),
-        (None, None) if item["then"] == true => "once the previous step has run".to_owned(),
+        (None, None) if item["then"] == true && !previous.is_null() => {
+            "once the previous step has run".to_owned()
+        }
         (None, None) => "at the start".to_owned(),
     };
 
@@ -283,3 +301,15 @@ fn format_on_one_line(value: &Value) -> String {
 
 /// The members that come first in an object.
 const FIRST: [&str; 7] = ["name", "at", "when", "then", "wait_for", "node", "from"];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_description_counts_what_follows_its_first_sentences() {
+        let text = |count: u32| first_sentences((0..count).map(|n| format!("step {n}")), "steps");
+        assert_eq!(text(3), "Step 0. Step 1. Step 2. ");
+        assert_eq!(text(900), "Step 0. Step 1. It has 898 more steps. ");
+    }
+}

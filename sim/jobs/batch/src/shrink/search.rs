@@ -97,6 +97,16 @@ impl<'o> Shrinker<'o> {
         }
     }
 
+    /// Returns the size limit for a candidate with fewer choices. With default choices, clients may
+    /// issue more commands at first.
+    pub(super) fn loose_size_limit(&self) -> ShrinkSizeLimit {
+        let ShrinkSizeLimit { events, commands } = self.size_limit();
+        ShrinkSizeLimit {
+            events: 2 * events,
+            commands: 2 * commands + 10,
+        }
+    }
+
     /// Keeps the first edit that reproduces the finding within `most`, and returns its index.
     pub(super) fn first_within(
         &mut self,
