@@ -113,12 +113,12 @@ impl InitReport {
         Objection::of_failure(self.since.has_earlier_reports() && !self.worked_without_fault)
     }
 
-    /// Returns the risk of a harm without any fault, if that fails the command.
+    /// Returns the risk of a harm without any fault or of a certain mistake, if that fails the command.
     ///
     /// No limit tolerates it, and a client that retries can hide it from every row. Like any failure,
     /// it passes if a baseline knows it, or if the user has accepted the rows that show it.
     pub(super) fn standing_failure(&self) -> Option<&DrillRisk> {
-        let risk = self.risks.iter().find(|risk| risk.is_without_fault)?;
+        let risk = self.risks.iter().find(|risk| risk.fails_by_itself())?;
 
         let results = self.rows_of(risk).map(DrillOutcome::result).dedup();
         let is_accepted = results.eq([Some(TrialResult::Accepted)]);
@@ -249,18 +249,15 @@ impl InitReport {
         );
 
         objections.any(|objection| self.fails(objection))
-            || (risk.is_without_fault && self.standing_failure().is_some())
+            || (risk.fails_by_itself() && self.standing_failure().is_some())
     }
 
     /// Names the risks that leave the exit code as it would be without them.
     pub(super) fn passing_risks_note(&self) -> Option<String> {
-        // A mistake that keeps the drills from running is the reason for exit code 3.
-        let has_unrun_drill = self
-            .drills
-            .iter()
-            .any(|row| row.figures.is_none() && row.is_open());
+        // A mistake that keeps a drill from running, even in one position, can cause exit code 3.
+        let has_open_drill = self.drills.iter().any(DrillOutcome::is_open);
         let passes = |risk: &DrillRisk| {
-            let may_block = self.rows_of(risk).next().is_none() && has_unrun_drill;
+            let may_block = self.rows_of(risk).next().is_none() && has_open_drill;
             !may_block && !self.is_failure(risk) && !self.rows_of(risk).any(is_undecided)
         };
         let numbers = (1..).zip(&self.risks).filter(|(_, risk)| passes(risk));

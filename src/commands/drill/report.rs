@@ -314,6 +314,14 @@ impl InitReport {
             }
         }
 
+        let untried = self.advice.iter().filter(|own| own.awaits_firm_answer());
+        let names = untried.map(|advice| &advice.drill).unique().join(", ");
+        if !names.is_empty() {
+            sentences.push(format!(
+                "No change was tried for {names}, because that takes a firm answer."
+            ));
+        }
+
         sentences.extend(self.failing_defects_note());
         sentences.extend(self.unused_accepts_note());
         sentences.extend(self.harmless_changes());

@@ -83,18 +83,18 @@ fn containers_have_known_problems_only_if_the_deployment_is_broken() {
 }
 
 #[test]
-fn a_known_problem_makes_every_drill_inconclusive_and_names_the_fix() {
+fn a_known_problem_fails_the_drills_makes_a_run_inconclusive_and_names_the_fix() {
     let lab = lab();
     lab.write("stock", STOCK);
     let inputs = format!("stock sentinel-fast.conf {LIGHT_LOAD}");
     init(&lab, &format!("{inputs} --out drill.json"));
-    for command in [
-        "run drill.json",
-        "sweep drill.json --seeds 0..2",
-        &format!("drill {inputs}"),
+    for (command, code) in [
+        ("run drill.json", 3),
+        ("sweep drill.json --seeds 0..2", 3),
+        (&format!("drill {inputs}"), 1),
     ] {
         let ended = lab.shell(&format!("rebound {command}"));
-        assert_eq!(ended.code, 3, "{command}: {}", ended.stderr);
+        assert_eq!(ended.code, code, "{command}: {}", ended.stderr);
         assert!(ended.stdout.contains("requirepass"), "{}", ended.stdout);
     }
 }

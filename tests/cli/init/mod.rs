@@ -27,6 +27,7 @@ mod proxies;
 mod risks;
 mod rollouts;
 mod sources;
+mod statements;
 mod successors;
 mod trials;
 mod unknowns;

@@ -118,6 +118,8 @@ pub struct KnownProblem {
     /// Whether it concerns the choice of the primary. A run with the start scripts repeats that
     /// choice, whereas it replaces settings such as `bind`.
     pub is_about_topology: bool,
+    /// False if a further input could show that there is no mistake.
+    pub is_certain: bool,
 }
 
 /// An entry of a scenario's `unknowns`.
@@ -339,6 +341,12 @@ impl ImportNotes {
         self.add_problem(text.clone(), text, false);
     }
 
+    /// Notes a problem that a further input could rule out.
+    #[track_caller]
+    pub(crate) fn possible_problem(&mut self, text: String) {
+        self.add_problem(text.clone(), text, false).is_certain = false;
+    }
+
     #[track_caller]
     pub(crate) fn topology_problem(&mut self, text: String) {
         self.add_problem(text.clone(), text, true);
@@ -351,13 +359,20 @@ impl ImportNotes {
     }
 
     #[track_caller]
-    fn add_problem(&mut self, warning: String, text: String, is_about_topology: bool) {
+    fn add_problem(
+        &mut self,
+        warning: String,
+        text: String,
+        is_about_topology: bool,
+    ) -> &mut KnownProblem {
         self.concerns.push(Concern::of_caller());
         self.problems.push(KnownProblem {
             text,
             warning,
             is_about_topology,
+            is_certain: true,
         });
+        self.problems.last_mut().expect("it has just been added")
     }
 
     #[track_caller]
@@ -542,8 +557,9 @@ impl ImportNotes {
         });
     }
 
-    /// Keeps the first of equal entries.
+    /// Keeps the first of equal entries, and puts the certain problems first.
     pub fn remove_repetitions(&mut self) {
+        self.problems.sort_by_key(|problem| !problem.is_certain);
         for list in [&mut self.errors, &mut self.leading, &mut self.warnings] {
             *list = list.drain(..).unique().collect();
         }

@@ -9,18 +9,19 @@ use crate::cause::{RestartSource, RiskCause};
 use crate::risk::{DrillRisk, RiskKind};
 
 /// Describes the fix for the first drill of `risk`, and names the drills for which it is not enough.
-pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> String {
+pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> Option<String> {
     let first = all.first();
     let remedy = first.and_then(DrillAdvice::recommended);
-    let mut sentences = vec![match first.zip(remedy) {
-        Some((advice, remedy)) => describe_remedy(advice, remedy),
-        None => describe_absence(risk, first),
-    }];
+    let mut sentences = Vec::new();
+    match first.zip(remedy) {
+        Some((advice, remedy)) => sentences.push(describe_remedy(advice, remedy)),
+        None => sentences.extend(describe_absence(risk, first)),
+    }
 
     let others = all
         .iter()
         .skip(1)
-        .filter(|advice| !matches!(advice.obstacle, Some(AdviceObstacle::NoFirmAnswer)))
+        .filter(|advice| !advice.awaits_firm_answer())
         .map(|advice| (&advice.drill, advice.recommended()));
     let numbers = |remedy: Option<&DrillRemedy>| remedy.map(DrillRemedy::numbers);
     for (_, other) in others.clone().unique_by(|(_, other)| numbers(*other)) {
@@ -41,7 +42,7 @@ pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> String {
         });
         sentences.extend(other.and_then(order_warning).map(str::to_owned));
     }
-    sentences.join(" ")
+    (!sentences.is_empty()).then(|| sentences.join(" "))
 }
 
 /// Returns whether the report offers a change for `risk`. A trade-off does not count, because a user
@@ -142,13 +143,13 @@ fn describe_effect(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
     }
 }
 
-fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> String {
+fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> Option<String> {
     // A change that a run has shown to be unsafe must not return as an untested one.
     match advice.and_then(|advice| advice.obstacle.as_ref()) {
         Some(obstacle @ AdviceObstacle::Unsafe { .. }) => {
-            return format!("No safe fix was found. {}", obstacle.describe());
+            return Some(format!("No safe fix was found. {}", obstacle.describe()));
         }
-        Some(obstacle @ AdviceObstacle::NoRoom { .. }) => return obstacle.describe(),
+        Some(obstacle @ AdviceObstacle::NoRoom { .. }) => return Some(obstacle.describe()),
         Some(
             AdviceObstacle::NoFirmAnswer | AdviceObstacle::NoModel | AdviceObstacle::NotReproduced,
         )
@@ -156,13 +157,15 @@ fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> String {
     }
 
     if let Some(remedy) = risk.cause.as_ref().and_then(untested_remedy) {
-        return format!("Untested fix: {remedy}.");
+        return Some(format!("Untested fix: {remedy}."));
     }
-    match advice {
+    Some(match advice {
         Some(DrillAdvice {
             general_remedy: Some(remedy),
             ..
         }) => remedy.clone(),
+        // The report says that once for all drills.
+        Some(advice) if advice.awaits_firm_answer() => return None,
         Some(advice) => format!(
             "No fix was found for {}. {}",
             advice.drill,
@@ -172,7 +175,7 @@ fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> String {
             "For a fix, pass its scenario and seed (--verbose) to `rebound run`.".to_owned()
         }
         None => "No fix is known.".to_owned(),
-    }
+    })
 }
 
 /// Returns the change that removes a cause by definition, for when no run could measure one.
@@ -185,9 +188,6 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
             "add a new, empty server as a replica. Without a cluster, it also takes three Sentinels"
         }
         NoAutomaticFailover | ImpossibleQuorum { .. } => "run three Sentinels with a quorum of 2",
-        RepeatedFailovers { .. } => {
-            "raise the failure timeout to 5s or more, once the servers restart with their data"
-        }
         SharedHost => "spread the processes over three hosts, in different zones",
         Restart { source, .. } if *source == RestartSource::NoVolume => {
             "give each server a persistent volume, and keep an AOF on it. That restarts the server \
@@ -201,6 +201,7 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
         | Unreplicated
         | NewAddresses
         | DetachedSuccessor { .. }
+        | RepeatedFailovers { .. }
         | Obstacle { .. }
         | Bounce { .. }
         | Mistake { .. } => return None,

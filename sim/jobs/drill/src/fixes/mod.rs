@@ -164,6 +164,10 @@ impl DrillAdvice {
         self.remedy.as_ref().filter(|remedy| !remedy.is_withheld)
     }
 
+    pub fn awaits_firm_answer(&self) -> bool {
+        matches!(self.obstacle, Some(AdviceObstacle::NoFirmAnswer))
+    }
+
     pub fn is_for_loss(&self) -> bool {
         self.worst == HarmKind::Loss
     }

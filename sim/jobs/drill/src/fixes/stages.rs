@@ -97,7 +97,7 @@ impl<'a> ReportSearch<'a> {
 
         let harms = self.risks[index].iter();
         let all: Vec<DrillAdvice> = harms.flat_map(|harm| harm.advice.clone()).collect();
-        risk.fix = Some(fix::describe(risk, &all));
+        risk.fix = fix::describe(risk, &all);
         risk.lacks_fix = !fix::exists(risk, &all);
         Ok(all)
     }

@@ -77,7 +77,7 @@ pub struct DrillRisk {
     pub title: String,
     /// The cause, as sentences.
     pub why: String,
-    /// The change and its effect, or why no fix was found. Null if no search has run.
+    /// The change and its effect, or why no fix was found. Null if no change was tried.
     pub fix: Option<String>,
     /// True if the search has ended without a fix, or with only a trade-off.
     #[serde(skip)]
@@ -85,6 +85,8 @@ pub struct DrillRisk {
     /// True if it takes several failures at once.
     #[serde(skip)]
     is_rare: bool,
+    #[serde(skip)]
+    is_certain_mistake: bool,
 }
 
 /// A group of risks, the most urgent first.
@@ -116,8 +118,8 @@ struct RiskExample<'a> {
 }
 
 impl RiskExample<'_> {
-    /// Returns a key by which the worst comes first. Of equal ones, the earlier drill has the more
-    /// common fault.
+    /// Returns a key by which the worst comes first. Of equal ones, that has the more common fault:
+    /// a restart of one process, or else the earlier drill.
     fn rank(&self) -> impl Ord + use<> {
         let amount = match self.kind {
             RiskKind::RecentWritesLost => self.figures.lost_span_ns.unwrap_or(0),
@@ -135,8 +137,11 @@ impl RiskExample<'_> {
             RiskKind::Bounces => self.figures.harm.repeated_redirects,
         };
 
+        let is_wide_restart = matches!(self.cause, Some(RiskCause::Restart { .. }))
+            && !self.row.failover.properties().is_single_crash();
+
         // Several failures at once are rare, so their harm must not displace that of a single one.
-        (self.is_rare(), self.kind, Reverse(amount))
+        (self.is_rare(), self.kind, Reverse(amount), is_wide_restart)
     }
 
     fn deciding_primary(&self) -> Option<&DecidingPrimary> {
@@ -165,7 +170,9 @@ impl RiskExample<'_> {
         let is_planned = |example: &Self| example.row.failover.properties().is_hand_over;
 
         match (&self.cause, &other.cause) {
-            (Some(RepeatedFailovers { .. }), Some(RepeatedFailovers { .. })) => true,
+            (Some(RepeatedFailovers { .. }), Some(RepeatedFailovers { .. })) => {
+                self.kind == other.kind || self.row.drill == other.row.drill
+            }
             (Some(own), Some(other)) if own.rules_out_failover() => own == other,
             _ if self.kind != other.kind => false,
             (
@@ -298,15 +305,23 @@ pub fn rank(
     }
 
     // One mistake often recurs in several files, so the others stay warnings.
-    let mistakes = notes
-        .problems
-        .iter()
-        .take(1)
-        .map(|problem| &problem.warning);
-    let mistakes = mistakes.map(|text| {
+    let mistakes = notes.problems.iter().take(1).map(|problem| {
+        let text = &problem.warning;
         let cause = RiskCause::Mistake { text: text.clone() };
-        let title = words::MISCONFIGURED.to_owned();
-        DrillRisk::new(RiskKind::Misconfigured, Some(cause), title, text.clone())
+        let title = if problem.is_certain {
+            words::MISCONFIGURED
+        } else {
+            words::IN_DOUBT
+        };
+        DrillRisk {
+            is_certain_mistake: problem.is_certain,
+            ..DrillRisk::new(
+                RiskKind::Misconfigured,
+                Some(cause),
+                title.to_owned(),
+                text.clone(),
+            )
+        }
     });
     let measured = groups.iter().map(|group| {
         let first = &group[0];
@@ -389,7 +404,13 @@ impl DrillRisk {
             fix: None,
             lacks_fix: false,
             is_rare: false,
+            is_certain_mistake: false,
         }
+    }
+
+    /// Returns whether it fails the command, whatever the rows show.
+    pub fn fails_by_itself(&self) -> bool {
+        self.is_without_fault || self.is_certain_mistake
     }
 
     /// Returns whether the drill with this name shows it, or a risk that it explains.

@@ -11,6 +11,7 @@ use crate::cause::{RestartSource, RiskCause};
 use crate::settings::SECOND;
 
 pub(super) const MISCONFIGURED: &str = "As given, the configuration does not work.";
+pub(super) const IN_DOUBT: &str = "As given, the configuration may not work.";
 
 impl RiskExample<'_> {
     pub(super) fn title(&self, plan: &Plan) -> String {

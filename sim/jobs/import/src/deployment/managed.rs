@@ -100,7 +100,7 @@ pub(crate) fn report_refusals(
         if is_cluster || options.mode.is_some() {
             notes.warn(question);
         } else {
-            notes.problem(format!(
+            notes.possible_problem(format!(
                 "{question} Otherwise, add their valkey.conf or pass --mode."
             ));
             return;

@@ -156,7 +156,7 @@ pub fn build(
         plan: validate(&scenario)?,
         intent,
         positions,
-        servers: servers.facts(&plan, options),
+        servers: servers.facts(deployment, &plan, options),
         primary: servers.primary,
         containers,
     })

@@ -198,7 +198,7 @@ fn resolve_address(
         (Some(name), None) if is_loopback(host) => {
             notes.problem(format!("No server listens on {name}. {FIX}."))
         }
-        (Some(name), None) if is_internal(deployment, host) => notes.problem(format!(
+        (Some(name), None) if is_internal(deployment, host) => notes.possible_problem(format!(
             "{name} is not the address of any server or Service in the files. {FIX}, or pass the \
              file that defines it."
         )),

@@ -7,10 +7,11 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::DrillServers;
+use crate::deployment::ImportedDeployment;
 use crate::deployment::topology::ImportedNode;
 use crate::drill::POD_START;
 use crate::options::{DeploymentMode, HostPlacement, ImportOptions};
-use crate::process::VolumeLifetime;
+use crate::process::{RestartPolicy, SecondStart, VolumeLifetime};
 use crate::report::SettingSource;
 
 /// One fact about a server.
@@ -45,7 +46,8 @@ pub struct ServerFacts {
     replacement: ServerFact,
     /// The place from which it takes its role at a restart.
     role_source: ServerFact,
-    /// The time from its stop until its replacement has loaded its data.
+    /// The time from its stop until its replacement has loaded its data, and whether somebody has to
+    /// start that.
     return_time: ServerFact,
 }
 
@@ -64,12 +66,16 @@ impl ServerFacts {
 
 impl DrillServers {
     /// Returns the facts about each node of `plan`, which has the running values.
-    pub(crate) fn facts(&self, plan: &Plan, options: &ImportOptions) -> Vec<ServerFacts> {
+    pub(crate) fn facts(
+        &self,
+        deployment: &ImportedDeployment,
+        plan: &Plan,
+        options: &ImportOptions,
+    ) -> Vec<ServerFacts> {
         let machines = &self.shared_machines()[..self.nodes.len()];
         let is_placed = self.placement.is_some()
             || self.declared_placement() == Some(HostPlacement::SeparateHosts);
         let has_one_host = self.has_one_host();
-        let has_boot = options.overrides_key("boot");
 
         let mut all = Vec::new();
         for ((node, planned), machine) in self.nodes.iter().zip(&plan.nodes).zip(machines) {
@@ -80,26 +86,33 @@ impl DrillServers {
                 Some(name) if is_shared() => name,
                 Some(_) | None => "own",
             };
-            let boot = if has_boot { config.boot } else { POD_START };
-            let return_time = short_span((boot + config.dataset_load).as_nanos());
 
             all.push(ServerFacts {
                 name: node.name.clone(),
                 host: ServerFact::new(host, !is_placed, "--placement"),
                 persistence: persistence(node, config, options),
                 replacement: replacement(node, config, options),
-                role_source: self.role_source(node, options),
-                return_time: ServerFact::new(return_time, !has_boot, "--set boot"),
+                role_source: self.role_source(node, deployment, options),
+                return_time: return_time(node, config, options),
             });
         }
         all
     }
 
-    fn role_source(&self, node: &ImportedNode, options: &ImportOptions) -> ServerFact {
+    fn role_source(
+        &self,
+        node: &ImportedNode,
+        deployment: &ImportedDeployment,
+        options: &ImportOptions,
+    ) -> ServerFact {
+        if self.mode == DeploymentMode::Cluster {
+            let is_assumed = deployment.cluster_nodes.is_empty();
+            return ServerFact::new("nodes.conf", is_assumed, "CLUSTER NODES");
+        }
+
         let settings = &node.settings;
         let source = options.roles.or(settings.role_source);
         let (value, is_assumed) = match source {
-            _ if self.mode == DeploymentMode::Cluster => ("nodes.conf", false),
             Some(SettingSource::Argument) => ("arguments", false),
             Some(SettingSource::ReadOnlyFile) => ("read-only file", false),
             // Only a manifest shows that a file can be written.
@@ -111,6 +124,25 @@ impl DrillServers {
         };
         ServerFact::new(value, is_assumed, "--roles")
     }
+}
+
+fn return_time(node: &ImportedNode, config: &Config, options: &ImportOptions) -> ServerFact {
+    let has_boot = options.overrides_key("boot");
+    let boot = if has_boot { config.boot } else { POD_START };
+    let mut time = short_span((boot + config.dataset_load).as_nanos());
+
+    if let Some(facts) = &node.settings.container {
+        if facts.second_start == SecondStart::Exits && !options.has_scripts {
+            return ServerFact::new("never", false, "");
+        }
+        // Swarm and Kubernetes restart a container by default, but Compose does not.
+        let is_compose = !facts.is_pod && facts.placement == Some(HostPlacement::OneHost);
+        let lacks_policy = is_compose && facts.restart == RestartPolicy::Unstated;
+        if lacks_policy || facts.restart == RestartPolicy::Never {
+            time = format!("by hand, {time}");
+        }
+    }
+    ServerFact::new(time, !has_boot, "--set boot")
 }
 
 fn persistence(node: &ImportedNode, running: &Config, options: &ImportOptions) -> ServerFact {

@@ -153,8 +153,8 @@ fn check_second_start(facts: &ContainerFacts, options: &ImportOptions, notes: &m
         notes.problem_at(
             place,
             format!(
-                "The start script of {name} exits if it finds the files of an earlier start, so a \
-                 restarted container never returns. Let it start the server then too."
+                "With the manifest's variables, the start script of {name} exits once the files of \
+                 an earlier start exist, so a restarted container never returns."
             ),
         );
     } else if facts.second_start == SecondStart::Unknown {

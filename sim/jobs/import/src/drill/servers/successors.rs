@@ -126,9 +126,9 @@ impl DrillServers {
         } else {
             ""
         };
-        let harm = setting.harm;
-        let text = format!("{evidence}. {harm} Give {servers} the setting of {other}{order}.");
-        let warning = ImportWarning::of_defect(DefectKind::UnfitSuccessor, text);
+        let text = format!("{evidence}. {}", setting.harm);
+        let mut warning = ImportWarning::of_defect(DefectKind::UnfitSuccessor, text);
+        warning.copy_advice = Some(format!("Give {servers} the setting of {other}{order}."));
         Some(warning.about(first).about(other).of_setting(setting.name))
     }
 }
@@ -188,6 +188,7 @@ fn check_memory_limits(shard: &[NamedSettings<'_>]) -> Option<ImportWarning> {
              `maxmemory`, which counts neither a fork nor the buffers of replication.",
             limit >> 20
         );
-        Some(ImportWarning::of_defect(DefectKind::MemoryLimit, text).about(name))
+        let warning = ImportWarning::of_defect(DefectKind::MemoryLimit, text);
+        Some(warning.about(name).of_setting("maxmemory"))
     })
 }

@@ -3,6 +3,8 @@
 mod access;
 pub mod acl;
 
+use std::collections::BTreeMap;
+
 use itertools::Itertools;
 use rebound_advice::steps::PROMPT_RISE;
 use rebound_engine::Duration;
@@ -40,6 +42,20 @@ pub(crate) fn add_unfit_successors(
         difference.setting == Some("user") || !warnings.iter().any(is_reported)
     });
     warnings.append(unfit);
+
+    // A value that has a warning of its own must not spread to further servers.
+    let objections = warnings.iter().filter(|own| own.copy_advice.is_none());
+    let objections: BTreeMap<_, _> = objections
+        .filter_map(|warning| Some((warning.setting?, warning.text.clone())))
+        .collect();
+    for difference in warnings {
+        if let Some(advice) = difference.copy_advice.take() {
+            difference.text += &match difference.setting.and_then(|name| objections.get(name)) {
+                Some(objection) => format!(" {objection} Only then give all the same value."),
+                None => format!(" {advice}"),
+            };
+        }
+    }
 }
 
 /// Reports a quorum that the running Sentinels cannot reach, or reach only if none of them fails.
@@ -241,26 +257,29 @@ fn of_min_replicas(
     replicas: &[&NodePlan],
 ) -> Option<ImportWarning> {
     let name = &primary.name;
-    // A successor has one replica fewer, because it was one itself.
+    // A successor has one replica fewer, because it was one itself. The primary can become one too.
+    let mut servers = replicas.iter().chain([&primary]);
     let needs_too_many =
         |successor: &&NodePlan| successor.config.min_replicas_to_write as usize >= replicas.len();
 
-    if primary.config.min_replicas_to_write as usize > replicas.len() {
-        Some(ImportWarning::of_defect(
+    let warning = if primary.config.min_replicas_to_write as usize > replicas.len() {
+        ImportWarning::of_defect(
             DefectKind::RefusedWrites,
             format!(
                 "{name} has fewer replicas than min-replicas-to-write, so it refuses all writes. Lower \
                  the setting, or add replicas."
             ),
+        )
+    } else if fails_over(plan) && !replicas.is_empty() {
+        ImportWarning::new(format!(
+            "After a failover to {}, it has fewer replicas than min-replicas-to-write, so it refuses \
+             writes until the failed server returns. Lower the setting, or add a replica.",
+            servers.find(|server| needs_too_many(server))?.name
         ))
-    } else if fails_over(plan) && replicas.iter().any(needs_too_many) {
-        Some(ImportWarning::new(format!(
-            "A successor of {name} has fewer replicas than min-replicas-to-write, so it refuses \
-                 writes until {name} returns. Lower the setting, or add a replica."
-        )))
     } else {
-        None
-    }
+        return None;
+    };
+    Some(warning.of_setting("min-replicas-to-write"))
 }
 
 /// Reports a primary that would restart empty, and then empty its replicas.

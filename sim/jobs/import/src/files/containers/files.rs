@@ -119,6 +119,18 @@ impl<'t> ContainerFiles<'t> {
         source.trim_start_matches(HOST_PREFIX).to_owned()
     }
 
+    /// Returns its origin for a sentence, in which a volume has no path.
+    pub(crate) fn describe(&self, path: &str) -> String {
+        let (_, source) = self.resolve(path);
+        match source
+            .strip_prefix("volume/")
+            .and_then(|rest| rest.split_once('/'))
+        {
+            Some((volume, file)) => format!("{file} in the volume {volume}"),
+            None => self.origin(path),
+        }
+    }
+
     /// Returns a path that has the origin of `path` in every container, and that cannot be read.
     pub(crate) fn missing_path(&self, path: &str) -> String {
         format!("{MISSING_PREFIX}{}", self.origin(path))

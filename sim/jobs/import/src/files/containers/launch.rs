@@ -44,7 +44,7 @@ fn shared_origins(paths: &[String], is_in_place: bool, files: &ContainerFiles<'_
             && mount.is_some_and(|mount| mount.kind != MountKind::Private)
     };
     let shared = paths.iter().filter(is_shared);
-    shared.map(|path| files.origin(path)).collect()
+    shared.map(|path| files.describe(path)).collect()
 }
 
 impl ContainerLaunch<'_> {
@@ -356,7 +356,7 @@ impl ContainerLaunch<'_> {
         };
 
         let (mount, _) = files.resolve(path);
-        let origin = files.origin(path);
+        let origin = files.describe(path);
         facts.storage = mount.map_or(facts.storage, |mount| mount.storage);
         facts.has_unnamed_volume = !facts.is_pod
             && facts.storage == VolumeLifetime::Persistent
@@ -384,7 +384,7 @@ impl ContainerLaunch<'_> {
                 place,
                 format!(
                     "A Sentinel does not start with a read-only file such as {origin}. Copy \
-                     it to a volume first."
+                     it to a writable volume first."
                 ),
             );
         }

@@ -133,8 +133,9 @@ impl InitInputs {
             if keeps_file && spec.adds_modules() && !handles_modules {
                 notes.warn_of_first(
                     &facts.workload,
-                    "gets --loadmodule from its image, so it does not start after a CONFIG REWRITE, \
-                     which Sentinel also sends. Delete those lines from its file before each start.",
+                    "gets --loadmodule from its image. Any CONFIG REWRITE, as in a failover outside \
+                     a cluster, adds loadmodule lines to its file. It then does not start until you \
+                     delete them.",
                 );
             }
         }
