@@ -259,7 +259,11 @@ impl TrialTable {
             };
             text += (line + &paint(head)).trim_end();
             if !rest.is_empty() {
-                text += &format!("\n{}", paint(wrap_to(rest, "    ", width).trim_end()));
+                // The end of a phrase would look like a row of its own at the margin.
+                let is_mid_phrase = !head.ends_with([';', ':', ',']);
+                let stays_in_column = is_mid_phrase && display_width(rest) <= room;
+                let indent = " ".repeat(if stays_in_column { start } else { 4 });
+                text += &format!("\n{}", paint(wrap_to(rest, &indent, width).trim_end()));
             }
             text.push('\n');
             text += &quoted_output(row, out);
