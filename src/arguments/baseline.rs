@@ -145,7 +145,7 @@ pub fn findings_of(document: &ReportDocument, path: &Path) -> Result<FindingsOfR
         ReportDocument::Sweep(report, _) => Ok(FindingsOfReport::of_sweep(report)),
         ReportDocument::SideBySide(_)
         | ReportDocument::Compare(_)
-        | ReportDocument::Check(_)
+        | ReportDocument::Check(..)
         | ReportDocument::Audit(_)
         | ReportDocument::Test(_) => Err(Failure::usage(format!(
             "{} is a report of `rebound {}`: only runs and sweeps have findings to compare",

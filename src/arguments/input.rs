@@ -257,7 +257,9 @@ fn parse(text: &str, kind: ReportPageKind) -> Result<ReportDocument, String> {
         ReportPageKind::Compare => ReportDocument::Compare(Box::new(deserialize(text, kind)?)),
         ReportPageKind::Test => ReportDocument::Test(Box::new(deserialize(text, kind)?)),
         ReportPageKind::Audit => ReportDocument::Audit(Box::new(deserialize(text, kind)?)),
-        ReportPageKind::Check => ReportDocument::Check(Box::new(deserialize(text, kind)?)),
+        ReportPageKind::Check => {
+            ReportDocument::Check(Box::new(deserialize(text, kind)?), Vec::new())
+        }
     })
 }
 

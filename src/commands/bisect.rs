@@ -108,7 +108,7 @@ fn text(out: &Output, report: &BisectReport, options: &BisectOptions, suggest: &
     }
 
     if let Some(own) = &report.own_versions {
-        text += &format!("\n{}", own_versions::text(own));
+        text += &own_versions::note(own).text(out.view());
     }
 
     let heading = |title: &str| format!("\n{}\n", out.paint(Style::Bold, title));

@@ -11,8 +11,9 @@ use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, parse_wal
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::render::text::format::{instant, wrap};
-use crate::render::text::root_cause::{CauseEffect, CauseStatement, statements};
+use crate::render::document::{Document, gap, wide_paragraph};
+use crate::render::text::format::instant;
+use crate::render::text::root_cause::statements;
 
 /// Arguments of `rebound cause`.
 #[derive(Args)]
@@ -50,7 +51,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         max_time: arguments.max_time,
     };
     let report = analyse(&options, out)?;
-    out.report(&report, |_| text(&report))?;
+    out.report(&report, |out| document(&report).text(out.view()))?;
 
     if report.delays.is_some_and(|delays| !delays.is_answer()) {
         Ok(Exit::Inconclusive)
@@ -77,10 +78,9 @@ fn analyse(options: &RootCauseOptions, out: &Output) -> Result<RootCauseReport, 
     Ok(out.with_spinner(&case.title(), || cause(options, &mut ()))?)
 }
 
-fn text(report: &RootCauseReport) -> String {
+fn document(report: &RootCauseReport) -> Document {
     if report.delays.is_some() {
-        let paragraphs: Vec<String> = statements(report).iter().map(paragraph).collect();
-        return paragraphs.join("\n");
+        return statements(report);
     }
 
     let title = format!(
@@ -92,26 +92,5 @@ fn text(report: &RootCauseReport) -> String {
         instant(report.found_ns)
     );
 
-    let mut text = wrap(&title, "");
-    for statement in statements(report) {
-        text += &format!("\n{}", paragraph(&statement));
-    }
-    text
-}
-
-fn paragraph(statement: &CauseStatement) -> String {
-    let mut text = wrap(&statement.opening, "");
-    for event in &statement.events {
-        // Cutting two spaces from the first line gives a hanging indent.
-        text += &wrap(&event.words, "    ")[2..];
-        if let Some(command) = &event.command {
-            text += &format!("    {command}\n");
-        }
-    }
-    text.extend(statement.effects.iter().map(effect_text));
-    text
-}
-
-fn effect_text(effect: &CauseEffect) -> String {
-    format!("{}    {}\n", wrap(&effect.words, ""), effect.command)
+    wide_paragraph(title) + gap() + statements(report)
 }

@@ -3,16 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use itertools::Itertools;
 use rebound_advice::report::FindingFix;
 use rebound_batch::audit::recognize_hazard;
-use rebound_batch::explain::caveats::count_missed_steps;
 use rebound_batch::explain::{ExplainedRunReport, RunExplanation};
 use rebound_batch::fix::EVENT_BUDGET;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::check::OperationHistorySink;
-use rebound_sim::results::{Cause, CheckId, Finding, Owner, RunReport, StepReport, Verdict};
-use rebound_sim::scenario::programs::NO_SCENARIO;
+use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
 use rebound_view::chart::RunChart;
@@ -25,18 +22,9 @@ use crate::output::Output;
 use crate::render::chart::ChartCollector;
 use crate::render::report::run::capture;
 use crate::render::report::{ReportDocument, command_line, page};
+use crate::render::text::run::{self, RunOutputExtras};
+use crate::render::text::summary::{Abbreviations, model_limits, warnings};
 use crate::writer::{self, OutputKind};
-
-use crate::render::text::format::{
-    RunOrSweepMetrics, abridged, chain, events, figure_rows, grouped, not_judged_row, row,
-    run_title, unvalidated_row, verdict, wrapped_row,
-};
-use crate::render::text::summary::causes::RunCauses;
-use crate::render::text::summary::{
-    Abbreviations, OneScreenReport, PartRank, SummaryOpening, bounces, model_limits, outages,
-    owners, paragraph, traffic, warnings,
-};
-use crate::render::text::{audit, chart, executions, fix, latency, programs, required_steps};
 
 /// Arguments of `rebound run`.
 #[derive(Args)]
@@ -107,7 +95,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         };
         let context = RunOutputExtras {
             replay: &replay,
-            next: next_command(&case, report, &replay),
+            next: command_line::after_run(&case, report, &replay),
             keep: command_line::to_keep(&case, report),
             hazard,
             chart: chart.as_ref(),
@@ -120,8 +108,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             fail_on: arguments.fail_on.owners(),
             ..RunOutputExtras::default()
         };
-        let text = text(out, report, &context);
-        out.text(&text)?;
+        out.text(&run::document(out.view(), report, &context).text(out.view()))?;
     }
 
     Ok(match (Exit::of_run(report), arguments.fail_on.owners()) {
@@ -205,339 +192,4 @@ fn replay_line(case: &RunSpec, schedule: Option<&Path>) -> String {
         format!(" --schedule {}", shell_path(&path.to_string_lossy()))
     });
     format!("{}{schedule}", case.replay())
-}
-
-/// Suggests the command to run after this one.
-fn next_command(case: &RunSpec, report: &RunReport, replay: &str) -> Option<String> {
-    match report.verdict {
-        // A schedule or a session fixes the run, and only `replay` can follow it.
-        Verdict::Clean if case.schedule.is_some() || case.plan.session().is_some() => None,
-        Verdict::Clean => Some(format!(
-            "To try other timings:\nrebound sweep {} --seeds 0..100 {}\n",
-            case.plan.arguments(),
-            case.version.options()
-        )),
-        Verdict::Inconclusive if report.stopped.is_some() => None,
-        Verdict::Flagged if case.schedule.is_none() => {
-            let cause = command_line::to_find_delays(&case.plan, case.seed, case.version);
-            Some(format!("{cause}To see the events:\n{replay}\n"))
-        }
-        Verdict::Flagged | Verdict::Inconclusive => Some(format!("To see the events:\n{replay}\n")),
-    }
-}
-
-/// The parts of a run's text that its report does not determine.
-#[derive(Default)]
-pub struct RunOutputExtras<'a> {
-    /// The command that replays the run. It is the last line of a flagged run.
-    pub replay: &'a str,
-    /// The command to try next, with its heading.
-    pub next: Option<String>,
-    /// The command that keeps the run as a regression seed.
-    pub keep: Option<String>,
-    /// The title of the known hazard that the run looks like.
-    pub hazard: Option<&'static str>,
-    /// The chart with which the table begins.
-    pub chart: Option<&'a RunChart>,
-    /// Text that follows the figures.
-    pub more: &'a str,
-    pub warnings: &'a [String],
-    /// One of `warnings`, which belongs in the first lines because it limits the verdict.
-    pub first_warning: Option<String>,
-    /// The form of `first_warning` for a report that has no room for it.
-    pub brief_warning: Option<&'static str>,
-    pub explanation: RunExplanation,
-    pub names: Abbreviations,
-    /// True if the run was repeated with the same result.
-    pub verified: bool,
-    pub fail_on: Option<&'a [Owner]>,
-}
-
-/// `replay --chart` has a row for every node.
-const MAX_CHART_NODES: usize = 3;
-
-/// Returns a run's text: the verdict, the effect on the application, its cause, and the figures.
-pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> String {
-    let mut layout = OneScreenReport::default();
-    let verdict = verdict(out, report.verdict);
-    let deciding = report.verdict_for(context.fail_on.unwrap_or(&Owner::ALL));
-    let excuse = owners::excuse(context.fail_on, report.verdict, deciding);
-    layout.required(format!("{}: {verdict}{excuse}\n", run_title(report)));
-
-    // Such a run lacks a setting, a known mistake or a hook of the deployment, so its figures
-    // describe another one.
-    let lacks_setting = report.findings.iter().any(|finding| {
-        [
-            Cause::UnsimulatedSetting,
-            Cause::KnownProblem,
-            Cause::SkippedHook,
-        ]
-        .iter()
-        .any(|cause| finding.cause == cause.name())
-    });
-    let has_body = !out.quiet() && (out.verbose() || !lacks_setting);
-    if has_body {
-        add_body(&mut layout, out, report, context);
-    } else if report.verdict == Verdict::Inconclusive
-        && let Some(caveat) = SummaryOpening::of_run(report, &context.explanation)
-            .caveats
-            .first()
-    {
-        layout.required(paragraph(caveat, ""));
-    }
-
-    if has_body && let Some(next) = &context.next {
-        let to_try = fix::next_command(context.explanation.fix.as_ref());
-        layout.required(format!("\n{to_try}"));
-        layout.required(commands_without_steps(out, report, context));
-        if let Some(keep) = &context.keep {
-            layout.required(format!("To keep this seed for CI:\n{keep}\n"));
-        }
-        layout.required(next);
-    } else if report.verdict == Verdict::Flagged {
-        let gap = if out.quiet() { "" } else { "\n" };
-        layout.required(format!("{gap}{}\n", context.replay));
-    }
-
-    layout.render(out.verbose())
-}
-
-/// Returns the commands that repeat the run without some steps. If the sentence about the steps
-/// names an option for that, only `--verbose` has the command in full.
-fn commands_without_steps(
-    out: &Output,
-    report: &RunReport,
-    context: &RunOutputExtras<'_>,
-) -> String {
-    let explanation = &context.explanation;
-    let findings: Vec<&Finding> = if out.verbose() {
-        let causes = report.by_cause();
-        causes.iter().map(|cause| cause.findings[0]).collect()
-    } else {
-        let lacks_option = |main: &&Finding| !required_steps::names_option(main, explanation);
-        report
-            .main_finding()
-            .filter(lacks_option)
-            .into_iter()
-            .collect()
-    };
-
-    let commands = findings
-        .into_iter()
-        .flat_map(|finding| required_steps::commands(finding, report, explanation));
-    let entry = |(heading, line): (String, &str)| {
-        format!("{}{line}\n", paragraph(&context.names.apply(&heading), ""))
-    };
-    commands.unique().map(entry).collect()
-}
-
-/// Adds all that stands between the verdict and the next command: the opening, the findings, the
-/// programs' output, the warnings and the figures.
-fn add_body(
-    layout: &mut OneScreenReport,
-    out: &Output,
-    report: &RunReport,
-    context: &RunOutputExtras<'_>,
-) {
-    if let Some(warning) = &context.first_warning {
-        let brief = warnings::text(out, context.brief_warning.unwrap_or(warning));
-        layout.shortenable(PartRank::Warning, warnings::text(out, warning), brief);
-    }
-    // Otherwise the first sentence could be that all commands were served.
-    if report.commands.issued > 0 && report.causes.contains_key(CheckId::ProgramFailed.name()) {
-        layout.required("A program failed.\n");
-    }
-    let opening = SummaryOpening::of_run(report, &context.explanation);
-    let wrap = |text: &String| paragraph(&context.names.apply(text), "");
-    let caveats: String = opening.caveats.iter().map(wrap).collect();
-    match excused_steps(report) {
-        Some(sentence) => layout.shortenable(PartRank::MainDetail, caveats, wrap(&sentence)),
-        None => layout.required(caveats),
-    }
-    layout.required(wrap(&opening.impact));
-    if report.stopped.is_none() && report.steps.iter().any(StepReport::failed) {
-        let advice = "Fix the step that failed, or give it \"may_fail\": true.";
-        layout.optional(PartRank::MainDetail, paragraph(advice, ""));
-    }
-
-    let causes = RunCauses {
-        out,
-        report,
-        worst_harm: report.harm.as_ref().and_then(|harm| harm.worst),
-        explanation: &context.explanation,
-        names: &context.names,
-        fail_on: context.fail_on,
-    };
-    if out.verbose() {
-        causes.add_outages(layout, true);
-        layout.required(render_findings(&causes));
-        layout.required(bounces::table(out, report));
-        causes.add_fix(layout);
-    } else {
-        let others = causes.add_main(layout);
-        causes.add_others(layout, &others);
-    }
-
-    for message in report.traffic.iter().filter_map(traffic::repeated_message) {
-        layout.required(format!("\n{}", paragraph(&message, "")));
-    }
-    for (name, execution) in executions::named(&report.programs) {
-        // A program without a scenario starts its own servers. A test suite of that kind runs many
-        // commands that are meant to fail.
-        if out.verbose() || report.scenario != NO_SCENARIO {
-            layout.optional(
-                PartRank::Warning,
-                executions::failed_children(&name, execution, out.verbose()),
-            );
-        }
-        layout.optional(
-            PartRank::Evidence,
-            executions::output_tail(&name, execution, out.verbose()),
-        );
-    }
-
-    if let Some(title) = context.hazard {
-        layout.required(format!(
-            "\n{}",
-            paragraph(&audit::hazard_sentence(title), "")
-        ));
-    }
-
-    let others = context.warnings.iter();
-    let others = others.filter(|warning| Some(*warning) != context.first_warning.as_ref());
-    for (index, warning) in others.enumerate() {
-        let gap = if index == 0 { "\n" } else { "" };
-        layout.optional(
-            PartRank::Warning,
-            format!("{gap}{}", warnings::text(out, warning)),
-        );
-    }
-
-    add_table(layout, out, report, context);
-}
-
-/// Counts the steps that did not take effect, if the scenario allows each of them to fail and nothing
-/// else limits the verdict.
-fn excused_steps(report: &RunReport) -> Option<String> {
-    let has_gap = report.stopped.is_some()
-        || report.steps.iter().any(StepReport::failed)
-        || report
-            .findings
-            .iter()
-            .any(|finding| finding.check.is_inconclusive());
-
-    let missed = count_missed_steps(report.steps.iter(), "step")?;
-    (!has_gap).then(|| format!("{missed} (see --verbose)."))
-}
-
-/// Adds the chart and the figures.
-fn add_table(
-    layout: &mut OneScreenReport,
-    out: &Output,
-    report: &RunReport,
-    context: &RunOutputExtras<'_>,
-) {
-    layout.required("\n");
-    if let Some(chart) = context.chart {
-        let rows = |has_series| chart::rows(chart, MAX_CHART_NODES, has_series);
-        layout.first_fitting(
-            PartRank::Chart,
-            vec![rows(true), rows(false), String::new()],
-        );
-    }
-    let figures = RunOrSweepMetrics::of_run(report).explained(&context.explanation);
-    layout.optional(PartRank::Figures, figure_rows(out.verbose(), &figures));
-    layout.required(unvalidated_row(report.not_compared.as_deref()));
-    layout.required(not_judged_row(report.real_servers.as_ref()));
-    layout.required(programs::rows(&report.programs));
-    layout.required(unused_choices_row(&report.unmet_choices));
-
-    let groups = latency::groups_of_run(report);
-    if out.verbose() {
-        layout.required(programs::approximations_row(&report.programs));
-        layout.required(programs::processor_row(&report.programs));
-        layout.required(verbose_details(report));
-        layout.required(latency::table(&groups));
-    } else if outages::notable(&context.explanation).is_empty() {
-        layout.optional(PartRank::Figures, latency::outages(&groups));
-    }
-    layout.required(context.more);
-
-    if out.verbose() {
-        layout.required(format!("\n{}", row("scenario", &report.scenario_hash)));
-    } else {
-        let more = if report.scenario == NO_SCENARIO {
-            "--keep-files DIR saves the files"
-        } else {
-            "`rebound report` writes a page"
-        };
-        layout.optional(
-            PartRank::Evidence,
-            wrapped_row("more", &format!("--verbose prints details; {more}")),
-        );
-    }
-
-    // A flagged run is repeated even without `--verify`.
-    let reproduced = if context.verified || report.verdict == Verdict::Flagged {
-        " (reproduced)"
-    } else {
-        ""
-    };
-    layout.required(row("trace", &format!("{}{reproduced}", report.trace_hash)));
-}
-
-/// Returns the figures that only `--verbose` prints.
-fn verbose_details(report: &RunReport) -> String {
-    let opened = format!("{} opened", grouped(report.connections_opened));
-    let mut text = row("events", &events(report)) + &row("connections", &opened);
-    for step in &report.steps {
-        let outcome = step.reason.as_deref().unwrap_or("took effect");
-        text += &wrapped_row(
-            &format!("timeline[{}]", step.index),
-            &format!("{}: {outcome}", step.action),
-        );
-    }
-    text
-}
-
-/// Lists the scheduled choices that the run never reached, if there are any.
-fn unused_choices_row(choices: &[String]) -> String {
-    const MAX_NAMED: usize = 10;
-    if choices.is_empty() {
-        return String::new();
-    }
-    let named = abridged(
-        &choices[..choices.len().min(MAX_NAMED)],
-        choices.len() as u64,
-    );
-    let what = format!("never used: {named}; they come from another scenario or version");
-    wrapped_row("choices", &what)
-}
-
-/// The most findings to print for one cause. The JSON output has more.
-const PRINTED_PER_CAUSE: usize = 2;
-
-/// Lists the findings by cause, starting with the most important check.
-fn render_findings(causes: &RunCauses<'_>) -> String {
-    let mut text = String::new();
-    for group in causes.report.by_cause() {
-        let printed = group.findings.len().min(PRINTED_PER_CAUSE);
-        for finding in &group.worst_first()[..printed] {
-            text.push_str(&causes.with_background(finding));
-            text.push_str(&causes.exchange(finding));
-            text.push_str(&chain(causes.out, &finding.chain));
-        }
-        let Some(count) = group.count else {
-            continue;
-        };
-        let left = count.findings.saturating_sub(printed as u64);
-        let more = (left > 0).then(|| format!("and {} more like it", grouped(left)));
-        let clients = (count.clients > printed as u64)
-            .then(|| format!("{} clients in all", grouped(count.clients)));
-        let more: Vec<String> = more.into_iter().chain(clients).collect();
-        if !more.is_empty() {
-            text.push_str(&format!("{}\n", more.join("; ")));
-        }
-    }
-    text
 }

@@ -4,6 +4,7 @@
 mod options;
 pub mod sanitize;
 mod spinner;
+mod view;
 
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Write};
 use std::path::PathBuf;
@@ -12,12 +13,14 @@ use std::sync::{LazyLock, OnceLock};
 use clap::builder::StyledStr;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use rebound_import::collect::PasswordMask;
+use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 use serde::Serialize;
 
 use crate::exit::{Exit, Failure};
 use crate::writer::{self, OutputKind};
 pub use options::{ColorMode, GlobalOptions, OutputFormat};
+pub use view::{ReportMedium, ReportView};
 
 /// Buffered standard output.
 ///
@@ -48,6 +51,14 @@ pub enum Style {
 }
 
 impl Style {
+    pub fn of_verdict(verdict: Verdict) -> Style {
+        match verdict {
+            Verdict::Clean => Style::Good,
+            Verdict::Flagged => Style::Bad,
+            Verdict::Inconclusive => Style::Warning,
+        }
+    }
+
     /// Returns `text` between this style's escape sequences.
     pub fn apply(self, text: &str) -> String {
         format!("{}{text}{RESET}", self.escape_sequence())
@@ -169,10 +180,16 @@ impl Output {
 
     /// Returns `text` in `style`, or unchanged if colours are disabled.
     pub fn paint(&self, style: Style, text: &str) -> String {
-        if !self.color {
-            return text.to_owned();
+        self.view().paint(style, text)
+    }
+
+    pub fn view(&self) -> ReportView {
+        ReportView {
+            medium: ReportMedium::Terminal,
+            is_quiet: self.quiet(),
+            is_verbose: self.verbose(),
+            is_coloured: self.color,
         }
-        style.apply(text)
     }
 
     /// Prints `text`, escaping all control characters except newlines, tabs and [`Style`] codes.

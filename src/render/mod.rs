@@ -3,9 +3,9 @@
 pub mod chart;
 pub mod ci;
 pub mod diagram;
+pub mod document;
 mod focus;
 pub mod html;
-pub mod plain_table;
 pub mod report;
 pub mod text;
 pub mod tui;

@@ -25,11 +25,10 @@ test("a sweep", async (t) => {
 
   await t.test("has the same figures as its JSON", async () => {
     const { page, close } = await open(browser, path);
-    const worst = await cells(page, "The seeds with the longest chains of redirects");
-    assert.deepEqual(worst.map(([seed, chain]) => [seed, chain]),
-      json.worst_seeds.map(({ seed, max_chain }) => [seed, grouped(max_chain)]));
+    const worst = json.worst_seeds.map(({ seed, max_chain }) => `${seed} (${max_chain})`).join(", ");
+    assert.ok((await page.locator("main").innerText()).includes(worst), worst);
     const checks = await cells(page, "Findings of each check in all runs");
-    assert.deepEqual(Object.fromEntries(checks.map((row) => [row[0], row[3]])),
+    assert.deepEqual(Object.fromEntries(checks.filter(([name]) => !name.startsWith("↳")).map((row) => [row[0], row[3]])),
       Object.fromEntries(Object.entries(json.findings).map(([check, count]) => [check, grouped(count)])));
     const chains = await cells(page, "Redirects and bounces per command");
     assert.deepEqual(chains.map((row) => row[1]).filter((n) => n !== "0"),
@@ -45,14 +44,15 @@ test("a sweep", async (t) => {
 
   await t.test("can be sorted, by keyboard too", async () => {
     const { page, complaints, close } = await open(browser, path);
-    const caption = "The seeds with the longest chains of redirects";
-    const head = page.locator("table", { hasText: caption }).locator("th button", { hasText: "Seed" });
+    const caption = "Redirects by seed, and when most of them happened";
+    await page.locator("#heat summary").click();
+    const head = page.locator("table", { hasText: caption }).locator("th button", { hasText: "From seed" });
     const seeds = async () => (await cells(page, caption)).map(([seed]) => Number(seed));
     await head.focus();
     await page.keyboard.press("Enter");
-    assert.deepEqual(await seeds(), json.worst_seeds.map(({ seed }) => Number(seed)).sort((a, b) => a - b));
+    assert.deepEqual(await seeds(), json.detail.redirects.rows.map(({ from }) => Number(from)).sort((a, b) => a - b));
     await head.click();
-    assert.deepEqual(await seeds(), json.worst_seeds.map(({ seed }) => Number(seed)).sort((a, b) => b - a));
+    assert.deepEqual(await seeds(), json.detail.redirects.rows.map(({ from }) => Number(from)).sort((a, b) => b - a));
     assert.deepEqual(complaints, []);
     await close();
   });
@@ -140,9 +140,8 @@ test("a comparison", async (t) => {
     const { page, close } = await open(browser, path);
     const behaviours = json.scenarios[0].behaviours;
     const flagged = await cells(page, "handover-slow: runs flagged by each check");
-    // Below each row is a sentence.
-    assert.deepEqual(flagged.filter((row) => row.length > 1), behaviours.map(({ behaviour, findings }) =>
-      [behaviour, ...["bounce", "connection-storm", "error-surfaced"].map((check) => String(findings[check]?.runs ?? 0))]));
+    assert.deepEqual(flagged, ["bounce", "connection-storm", "error-surfaced"].map((check) =>
+      [check, ...behaviours.map(({ findings }) => String(findings[check]?.runs ?? 0))]));
     const figures = await cells(page,
       "handover-slow: figures of a run; a bar shows a value's share of the greatest in its row");
     const chain = figures.find(([label]) => label === "longest chain, max");
@@ -153,13 +152,10 @@ test("a comparison", async (t) => {
     await close();
   });
 
-  await t.test("leads from a check to the command that shows its worst run", async () => {
+  await t.test("has the command that shows the worst run of a check", async () => {
     const { page, complaints, close } = await open(browser, path);
-    const checks = page.getByRole("group", { name: "handover-slow: runs flagged by each check" });
-    const row = checks.getByRole("row", { name: /^pause-first/ }).first();
-    await row.getByRole("link").first().click();
     const { worst_seed: seed } = json.scenarios[0].behaviours[2].findings.bounce;
-    const target = page.locator("tr:has(:target)");
+    const target = page.locator("li", { hasText: "pause-first, bounce: seed" });
     assert.ok((await target.textContent()).includes(
       `rebound replay ${SLOW} --seed ${seed} --version pause-first`), await target.textContent());
     assert.deepEqual(complaints, []);
@@ -230,7 +226,7 @@ test("all checks", async () => {
   const { json, path } = both("check-all", "check", "--seeds-per-scenario", "1");
   await holds(browser, path, "check-all");
   const { page, close } = await open(browser, path);
-  assert.equal(await page.locator("ol.items li").count(), json.items.length);
+  assert.equal(await page.locator(".item").count(), json.items.length);
   await close();
 });
 
@@ -252,47 +248,33 @@ test("a check", async (t) => {
   const path = make("check", json);
   await t.test("holds in every view", () => holds(browser, path, "check"));
 
-  await t.test("shows what failed first, and filters", async () => {
+  await t.test("shows what failed first, and folds what passed", async () => {
     const { page, complaints, close } = await open(browser, path);
-    const shown = () => page.locator("ol.items li:visible .outcome").allTextContents();
-    assert.deepEqual(await shown(), ["failed", "drifted"]);
-    await page.locator(".filter button", { hasText: "All" }).click();
-    assert.deepEqual(await shown(), ["failed", "drifted", "passed", "passed"]);
-    assert.deepEqual(await cells(page, "Scenarios and versions"), [[SLOW, "passed", "passed", "drifted", "failed"]]);
-    await page.locator(".filter button", { hasText: "Passed" }).click();
-    assert.deepEqual(await shown(), ["passed", "passed"]);
-    await page.locator(".filter input").fill("under MERGED");
-    assert.deepEqual(await shown(), ["passed"]);
-    assert.equal(await page.locator(".filter output").textContent(), "1 of 4 shown");
+    const shown = async () => (await page.locator(".item:visible .verdict").allTextContents()).map((word) => word.trim());
+    assert.deepEqual(await shown(), ["FAILED", "drifted"]);
+    await page.locator("summary", { hasText: "2 items passed" }).click();
+    assert.deepEqual(await shown(), ["FAILED", "drifted", "passed", "passed"]);
+    assert.deepEqual(await cells(page, "Scenarios and versions"), [[SLOW, "passed", "passed", "drifted", "FAILED"]]);
     assert.deepEqual(complaints, []);
     await close();
   });
 
   await t.test("says of what failed first what was found", async () => {
     const { page, close } = await open(browser, path);
-    const facts = page.locator("ol.items li").first().locator("dl");
-    assert.deepEqual(await facts.locator("dt").allTextContents(), ["found", "expected", "note", "replay"]);
-    assert.equal(await facts.locator("dd").nth(2).textContent(), "issue 821: thousands of redirects in a row");
+    const facts = page.locator(".item").first().locator("dl");
+    assert.deepEqual(await facts.locator("dt").allTextContents(), ["found", "replay", "reason"]);
+    assert.equal((await facts.locator("dd").nth(2).textContent()).trim(), "issue 821: thousands of redirects in a row");
     await close();
   });
 
-  await t.test("leads from a scenario and behaviour to its items, and back to all", async () => {
+  await t.test("leads from a scenario and behaviour to its item", async () => {
     const { page, complaints, close } = await open(browser, path);
-    const heads = () => page.locator("ol.items li:visible .of").allTextContents();
     await page.locator("summary", { hasText: "1 scenario under 4 versions" }).click();
-    const link = page.locator("table a", { hasText: "passed" }).first();
-    for (const _ of ["once", "and again, with the same address"]) {
-      await link.click();
-      await page.waitForFunction(() => document.querySelector(".filter output").textContent === "1 of 4 shown");
-      assert.deepEqual(await heads(), [`${SLOW} under 8.0.1`]);
-      await page.getByRole("button", { name: `Only ${SLOW} under 8.0.1` }).click();
-      assert.equal((await heads()).length, 4);
-    }
-    const address = page.url();
+    await page.locator("table a", { hasText: "passed" }).first().click();
+    const item = page.locator(".item:has(:target)");
+    await item.waitFor();
+    assert.ok((await item.textContent()).includes(`${SLOW} under 8.0.1`));
     assert.deepEqual(complaints, []);
     await close();
-    const again = await open(browser, path, { hash: new URL(address).hash });
-    assert.deepEqual(await again.page.locator("ol.items li:visible .of").allTextContents(), [`${SLOW} under 8.0.1`]);
-    await again.close();
   });
 });

@@ -49,7 +49,7 @@ test("a run holds in every view", () => holds(browser, path, "run"));
 test("a run is whole without scripts", async () => {
   const { page, close } = await open(browser, path, { javaScriptEnabled: false });
   const text = await page.locator("main").innerText();
-  for (const part of ["flagged by bounce, connection-storm", "bounce from 1.32s for 2s, readers/2, GET #136", "The diagram needs scripts"]) {
+  for (const part of ["seed 1: flagged", "bounce from 1.32s for 2s, readers/2, GET #136", "The diagram needs scripts"]) {
     assert.ok(text.includes(part), part);
   }
   await close();
@@ -103,8 +103,8 @@ test("a link leads to an instant and a client, and the address follows", async (
   await page.waitForFunction(() => /^#t=1\.36[23]\d{6}s&span=3ms&client=readers\/1/.test(location.hash));
   const written = (await page.evaluate(() => location.hash)).slice(3, 11);
   assert.ok((await place(page)).startsWith(written), written);
-  await page.locator(".alike > summary").first().click();
-  const finding = page.locator("article", { hasText: "readers/1" }).getByRole("link", { name: "Show it in the diagram" }).first();
+  await page.locator(".alike > details > summary").first().click();
+  const finding = page.locator(".finding", { hasText: "readers/1" }).getByRole("link", { name: "Show it in the diagram" }).first();
   await finding.click();
   await page.waitForFunction(() => document.getElementById("place").textContent.startsWith("1.36295"));
   await page.evaluate(() => { location.hash = "#t=2s&client=nobody/7"; });
@@ -183,7 +183,7 @@ test("the address has the filter, and Back restores it", async () => {
   await page.locator("#forward").click();
   await page.waitForFunction(() => /from=1\.2\d*s&until=1\.4\d*s&only=bounces&kinds=/.test(location.hash));
   const before = await page.evaluate(() => location.hash);
-  await page.locator("#lead a", { hasText: "arrivals/1 at" }).first().click();
+  await page.locator(".finding", { hasText: "connection-storm" }).getByRole("link", { name: "Show it in the diagram" }).first().click();
   await page.waitForFunction(() => !document.getElementById("bounces-only").checked);
   assert.equal(await page.locator("#from").inputValue(), "");
   assert.ok(await page.evaluate(() => document.activeElement.id === "diagram"), "the keys go to the diagram");

@@ -47,10 +47,10 @@ test("suggestions have a chart for each row, with its own steps", async () => {
   await holds(browser, path, "suggestions");
   const { page, close } = await open(browser, path);
   assert.match(await page.locator("h1").textContent(), /^<b>drill<\/b> under 8\.1/);
-  const marks = await page.locator("figure svg.wide").evaluateAll((charts) =>
+  const marks = await page.locator('svg[aria-label^="Commands served per second"]').evaluateAll((charts) =>
     charts.map((chart) => chart.querySelectorAll("line.step").length));
   assert.deepEqual(marks, variants.rows.map(({ steps }) => steps.length));
-  const pause = page.locator("figure", { hasText: "pause first, disconnect later" });
-  assert.match(await pause.locator("ol.steps li").first().textContent(), /^9\.9s: CLIENT PAUSE/);
+  const pause = page.locator("details", { hasText: "pause first, disconnect later" });
+  assert.match(await pause.locator("li").first().textContent(), /^9\.9s: CLIENT PAUSE/);
   await close();
 });

@@ -62,14 +62,16 @@ fn a_page_leads_with_the_answer() {
     let page = lab.read(PAGE);
     let places: Vec<usize> = [
         "clients were bounced",
+        "readers/0, GET #10 (owner: ",
+        "The command got 463 redirects in a row",
+        "<dt>fix</dt>",
         "<dt>longest outage</dt>",
         "Redirects per second",
         "The hand-over connection of a FAILOVER stalls",
-        "<strong>bounce</strong> (readers/0, GET #10): The command got 463 redirects in a row",
-        "--client readers/0</code>",
         "What happened to readers/0",
         "id=\"canvas\"",
         "id=\"findings\"",
+        "Show it in the diagram",
         "Figures and hashes",
     ]
     .iter()

@@ -49,7 +49,7 @@ fn assert_recommends_highest(lab: &Lab, seeds: &str, runs: &[Value], pointer: &s
     }
     let page = lab.read("p.html");
     assert!(page.contains(&format!("Start with seed {seed}:")));
-    assert!(page.contains(&format!("Seed {seed} (owner")));
+    assert!(page.contains(&format!("Seed {seed} is explained below.")));
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn every_flagged_seed_is_listed_however_the_sweep_is_divided() {
 
     assert_recommends_highest(&lab, "0..30", &runs, "/hops/max_chain");
     let page = lab.read("p.html");
-    assert!(page.contains(&format!("the lowest first: {}.", seeds.join(", "))));
+    assert!(page.contains(&format!("<p>seeds {}</p>", seeds.join(", "))));
     assert_eq!(page.matches("<code>rebound run ").count(), 1);
     assert!(!page.contains("<code>rebound replay "));
 }

@@ -166,12 +166,13 @@ fn a_check_is_reported_in_every_format() {
     let summary = lab.read("m.md");
     for part in [
         "## rebound check: 1 passed, 1 drifted, 2 failed\n",
-        "\n1. **regression seed 8 under 8.0.1:** expected flagged (",
-        "<br>\n   drifted: kept/regressions.json:5\n",
-        "\n1. **bounce (app/2, SET &#35;13):** The command got 165 redirects in a row ",
-        "<br>\n   failed: expectation under 8.0.1, seeds 0..2, kept/broken.json:4<br>\n   \
-         expected every run clean; found 2 of 2 runs flagged, longest chain 165\n",
-        "   ```console\n   rebound replay kept/broken.json --seed 7 --version 8.0.1\n",
+        "\n### drifted: regression seed 8 under 8.0.1\n\n- **at:** kept/regressions.json:5\n\
+         - **expected:** flagged (",
+        "\nbounce (app/2, SET &#35;13): The command got 165 redirects in a row ",
+        "\n### failed: expectation under 8.0.1, seeds 0..2\n",
+        "- **at:** kept/broken.json:4\n- **expected:** every run clean\n\
+         - **found:** 2 of 2 runs flagged, longest chain 165\n",
+        "  ```console\n  rebound replay kept/broken.json --seed 7 --version 8.0.1\n",
         "| kept/broken.json | 1 | 1 | 2 | 0 | 0 |",
     ] {
         assert!(summary.contains(part), "{part}: {summary}");
@@ -264,7 +265,7 @@ fn a_flagged_sweep_names_its_checks_and_its_worst_seeds() {
     let summary = lab.read("m.md");
     let digest = report["digest"].as_str().expect("a digest");
     assert!(
-        summary.contains(&format!("| digest | {digest} |")),
+        summary.contains(&format!("- **digest:** {digest}")),
         "{summary}"
     );
     assert!(!summary.contains("seeds/s"), "{summary}");
@@ -410,7 +411,7 @@ fn assert_tables_are_whole(summary: &str) {
     // Inside a code block it is not HTML.
     let odd = summary.lines().find(|line| line.contains("<i>"));
     assert!(
-        odd.is_none_or(|line| line.trim_start().starts_with("rebound replay ")),
+        odd.is_none_or(|line| line.trim_start().starts_with("rebound ")),
         "{summary}"
     );
 }
@@ -524,7 +525,10 @@ fn a_step_summary_is_appended() {
     assert!(ended.expect("a program to run").status.success());
     let text = lab.read("step.md");
     assert!(text.starts_with("before\n## rebound sweep: "), "{text}");
-    assert!(text.contains("\n## clean-failover, seeds 0..1\n"), "{text}");
+    assert!(
+        text.contains("\n## clean-failover: versions compared over seeds 0..1\n"),
+        "{text}"
+    );
     assert_tables_are_whole(&text);
     assert_eq!(lab.run(&sweep).code, 0);
     assert!(lab.read("step.md").starts_with("## rebound sweep: "));

@@ -12,6 +12,7 @@ mod counterfactuals;
 mod deciding_facts;
 mod deployments;
 mod diagrams;
+mod documents;
 mod drawn;
 mod equivalence;
 mod explanations;

@@ -24,7 +24,7 @@ fn every_kind_of_report_has_a_page_at_its_default_path() {
             "sweep.json",
             &sweep[..],
             "handover-slow-8.0.0-rc1-seeds-0-3.html",
-            "3 of 3 seeds done",
+            "3 of 3 done",
         ),
         (
             "run.json",
@@ -124,11 +124,11 @@ fn a_run_under_several_versions_shows_where_they_diverge() {
     let (_, parting) = html
         .split_once("Where the runs diverge</a></h2>")
         .expect("a section");
-    let (parting, _) = parting.split_once("</section>").expect("its end");
+    let (parting, _) = parting.split_once("</ul>").expect("its end");
     for part in [
-        "<li>under 8.0.0-rc1, <strong>old</strong> handles GET #11 from app/7 and \
+        "<li><p>under 8.0.0-rc1, <strong>old</strong> handles GET #11 from app/7 and \
          redirects it to new:6379",
-        "<li>under merged, <strong>old</strong> handles GET #11 from app/7 and \
+        "<li><p>under merged, <strong>old</strong> handles GET #11 from app/7 and \
          postpones it",
     ] {
         assert!(parting.contains(part), "{parting}");
@@ -166,7 +166,7 @@ fn standard_input_is_read() {
         "{}",
         ended.stderr
     );
-    assert!(lab.read("page.html").contains("2 of 2 seeds done"));
+    assert!(lab.read("page.html").contains("2 of 2 done"));
 }
 
 /// Reports without the fields that later builds added are still read.
@@ -419,15 +419,12 @@ fn a_regression_says_why_it_is_kept() {
     ]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);
     let html = lab.read("page.html");
-    let (_, item) = html.split_once("<ol class=\"items\">").expect("items");
-    let places = [
-        "<dt>found</dt><dd>clean",
-        "<dt>expected</dt><dd>flagged (bounce)",
-    ];
+    let (_, item) = html.split_once("<div class=\"item\">").expect("items");
+    let places = ["expected flagged (bounce)", "<dt>found</dt><dd><p>clean"];
     let places = places.map(|part| item.find(part).expect(part));
     assert!(places[0] < places[1], "{item}");
     assert!(
-        item.contains("<dt>note</dt><dd>it bounced &lt;once&gt;</dd>"),
+        item.contains("<dt>reason</dt><dd><p>it bounced &lt;once&gt;</p>"),
         "{item}"
     );
 }
@@ -485,12 +482,12 @@ fn a_sweep_page_claims_short_chains_only_for_the_commands_that_ran() {
     stopped["budget"] = serde_json::json!({"max_events": 2000});
     lab.write("stopped.json", &stopped.to_string());
     for (arguments, expected) in [
+        (&[CLEAN][..], "(up to 1 per command), no bounces"),
+        (&["stopped.json"], "but not judged in full"),
         (
-            &[CLEAN][..],
-            "No command was redirected more than once in any run.",
+            &["cluster-takeovers-at-once"],
+            "The scenario has no clients",
         ),
-        (&["stopped.json"], "some runs were not judged in full"),
-        (&["cluster-takeovers-at-once"], "Rebound saw no commands"),
     ] {
         written(
             &lab,

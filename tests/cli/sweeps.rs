@@ -386,7 +386,7 @@ fn text_and_page_name_the_worst_seeds() {
         text.contains(&format!("\nTo see the events of seed {worst}:")),
         "{text}"
     );
-    let explained = format!("Seed {worst} (owner: ");
-    let parts = [&explained, "Longest outage per client", "<dt>digest"];
+    let explained = format!("Seed {worst} is explained below.");
+    let parts = [&explained, "<dt>digest", "Longest outage per client"];
     assert!(parts.map(|part| page.find(part).expect(part)).is_sorted());
 }

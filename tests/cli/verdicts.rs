@@ -384,9 +384,8 @@ fn a_comparison_separates_the_worst_seed_from_all_runs() {
     lab.write("compared.json", &compared.to_string());
     lab.run(&["report", "compared.json", "--out", "page.html"]);
     let page = lab.read("page.html");
-    let (_, worst_runs) = page.split_once("Findings in that seed").expect("a column");
-    let position = |number: &Value| worst_runs.find(&format!(">{number}<")).expect("a cell");
-    assert!(position(in_seed) < position(&bounce["findings"]));
+    let all = &bounce["findings"];
+    assert!(page.contains(&format!("seed {seed} has {in_seed} of {all} findings")));
 }
 
 #[test]
@@ -521,7 +520,7 @@ fn a_page_opens_with_the_answer_and_its_diagram_has_the_main_finding() {
     lab.run(&["report", FILE, "--out", "page.html"]);
     let page = lab.read("page.html");
     let position = |text| page.find(text).unwrap_or_else(|| panic!("no {text:?}"));
-    assert!(position("acknowledged write commands were lost") < position("What went wrong"));
+    assert!(position("acknowledged write commands were lost") < position("The run over time"));
     let start = &page[position("The diagram has ")..];
     let start = start
         .split(' ')

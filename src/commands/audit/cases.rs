@@ -2,9 +2,11 @@
 
 use rebound_batch::audit::{AuditFinding, AuditReport};
 
+use crate::output::ReportView;
 use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation};
 use crate::render::report::{ReportDocument, page};
 use crate::render::text::audit as wording;
+use crate::render::text::audit_document;
 use crate::render::text::summary::Abbreviations;
 
 pub fn add(ci_report: &mut CiReport, report: &AuditReport) {
@@ -12,24 +14,10 @@ pub fn add(ci_report: &mut CiReport, report: &AuditReport) {
     let headline = wording::headline(report);
     ci_report.heading = format!("{}: {headline}", wording::subject(report));
 
-    let figures = &mut ci_report.figures;
-    let others = [
-        ("unconfirmed", &report.unconfirmed),
-        ("known", &report.known),
-        ("improvement", &report.improvements),
-    ];
-    for (label, findings) in others {
-        for finding in findings {
-            figures.push((label, wording::title(finding)));
-        }
-    }
-    for example in report.changed_replies.values() {
-        figures.push(("changed", example.clone()));
-    }
-    if let Some(caveat) = wording::caveat(report) {
-        figures.push(("warning", caveat));
-    }
-    figures.extend(wording::coverage_rows(report, false));
+    // The summary lists the regressions as its problems.
+    let others = wording::sections(report).skip(usize::from(!report.regressions.is_empty()));
+    ci_report.opening = audit_document::caveat(report);
+    ci_report.details = audit_document::details(ReportView::SUMMARY.brief(), report, others);
 
     let document = ReportDocument::Audit(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));

@@ -2,7 +2,6 @@
 
 mod builds;
 mod cases;
-mod text;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,6 +21,7 @@ use crate::library::BuiltInScenario;
 use crate::output::{Output, print_warning};
 use crate::progress;
 use crate::render::ci::CiReport;
+use crate::render::text::audit_document;
 use builds::BuildArguments;
 
 /// The seeds without `--seeds` and `--max-time`. Each has a bounded number of small runs.
@@ -191,6 +191,8 @@ pub fn print(
         ));
     }
     cases::add(ci_report, report);
-    out.report(report, |out| text::text(out, report))?;
+    out.report(report, |out| {
+        audit_document::document(out.view(), report).text(out.view())
+    })?;
     Ok(crate::render::text::audit::verdict(report).0.into())
 }

@@ -12,6 +12,8 @@ use rebound_sim::scenario::ExpectedVerdict;
 use crate::render::ci::{
     CiAssertionKind, CiCase, CiCaseStatus, CiReport, Reproducer, SourceLocation,
 };
+use crate::render::document::fact;
+use crate::render::text::check;
 
 const STILL_FLAGGED: &str = "still flagged, as recorded";
 
@@ -49,9 +51,9 @@ pub fn add(
             case.details.push(("result", case.found.clone()));
         }
 
-        if super::text::is_still_flagged(&judged.item) {
+        if check::is_still_flagged(&judged.item) {
             case.details.push((STILL_FLAGGED, case.found.clone()));
-            ci_report.figures.push((STILL_FLAGGED, case.context()));
+            ci_report.details += fact(STILL_FLAGGED, case.context());
         }
 
         let own_warning = warnings.iter().find(|warning| {
@@ -101,9 +103,7 @@ fn to_ci_case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
             CheckOutcome::Drifted => CiCaseStatus::Drifted,
             CheckOutcome::Failed => CiCaseStatus::Failed,
             // A regression seed is untested if its run proves nothing, as when no fault fired.
-            CheckOutcome::NotJudged if super::text::is_untested(found) => {
-                CiCaseStatus::Inconclusive
-            }
+            CheckOutcome::NotJudged if check::is_untested(found) => CiCaseStatus::Inconclusive,
             CheckOutcome::NotJudged => CiCaseStatus::NotJudged,
         },
         expected: found.expected.clone(),

@@ -2,10 +2,8 @@
 
 mod cases;
 mod folders;
-mod keep_advice;
 mod next;
 mod saved_run;
-mod text;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -22,7 +20,6 @@ use rebound_sim::results::Verdict;
 use rebound_sim::scenario::shell_path;
 use rebound_trial::judge::{Objection, Tolerance, verdict};
 
-use self::keep_advice::KeepAdvice;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
     FailOnArgument, JobsArgument, ModelOrServerArguments, ProgramArguments, RealServerArguments,
@@ -33,9 +30,9 @@ use crate::library::BuiltInScenario;
 use crate::output::{Output, print_message, print_warning};
 use crate::progress;
 use crate::render::ci::CiReport;
-use crate::render::report::{ReportDocument, check_heading, page};
-use crate::render::text::format::detection_limit;
-use crate::render::text::{programs, retest};
+use crate::render::report::{ReportDocument, page};
+use crate::render::text::keep_advice::KeepAdvice;
+use crate::render::text::{check as text, programs};
 
 /// Arguments of `rebound check`.
 #[derive(Args)]
@@ -256,7 +253,7 @@ fn check_folders(
         let options = options_for(arguments, folder, scenarios)?;
         let checks = check_folder(arguments, mode, &options, ci_report, out)?;
         report.append(checks.report);
-        advice.extend(keep_advice::for_folder(folder, scenarios, checks.changes));
+        advice.extend(next::keep_advice(folder, scenarios, checks.changes));
     }
 
     let next = report.next.into_iter().unique().take(next::MAX_COMMANDS);
@@ -290,28 +287,20 @@ fn check_and_print(
         (report, advice) = check_folders(arguments, mode, folders, ci_report, out)?;
     }
 
-    ci_report.heading = check_heading(&report);
+    ci_report.heading = text::totals(&report);
     if mode == CheckMode::Retest {
         // Code scanning must not take a retest's findings for those of the recorded results.
         ci_report.series += " --retest";
-        let limits = retest::limits(&report.retested);
-        ci_report
-            .figures
-            .extend(limits.map(|text| ("limits", text)));
     }
-    let limit = report.smallest_clean_sample.and_then(detection_limit);
-    ci_report.figures.extend(limit.map(|text| ("limits", text)));
-    let next = report
-        .next
-        .iter()
-        .map(|command| ("next", format!("`{command}`")));
-    ci_report.figures.extend(next);
+    ci_report.details += text::closing(&report);
 
-    let document = ReportDocument::Check(Box::new(report.clone()));
+    let document = ReportDocument::Check(Box::new(report.clone()), advice.clone());
     ci_report.page = Some(Box::new(move || page(&document, &[])));
-    out.report(&report, |out| match mode {
-        CheckMode::Recorded => text::text(out, &report, &advice, arguments.passed),
-        CheckMode::Retest => text::retest_text(out, &report, &advice),
+    out.report(&report, |out| {
+        if mode == CheckMode::Retest && report.retested.is_empty() {
+            return String::new();
+        }
+        text::document(out.view(), &report, &advice, arguments.passed).text(out.view())
     })?;
 
     if report.items.is_empty() {

@@ -3,12 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
-use rebound_batch::check::{RegressionTask, RegressionTaskResult, RetestedSeed};
+use rebound_batch::check::{KeptSeedChange, RegressionTask, RegressionTaskResult, RetestedSeed};
 use rebound_sim::scenario::shell_path;
 
 use super::Arguments;
-use super::text::is_still_flagged;
+use crate::arguments::SCENARIO_DIRECTORY;
 use crate::commands::versions::newer_release;
+use crate::render::text::check::is_still_flagged;
+use crate::render::text::keep_advice::KeepAdvice;
 
 /// The most commands that a report suggests.
 pub const MAX_COMMANDS: usize = 3;
@@ -48,8 +50,38 @@ pub fn for_retest(seeds: &[RetestedSeed]) -> Vec<String> {
     fixed.map(|seed| seed.wider_command.clone()).collect()
 }
 
+/// Returns the advice for each item of a check of `scenarios` in `folder`.
+pub fn keep_advice(
+    folder: &Path,
+    scenarios: &[PathBuf],
+    changes: Vec<Option<KeptSeedChange>>,
+) -> Vec<Option<KeepAdvice>> {
+    let folder_option = format!(" --scenarios {}", shell_path(&folder.to_string_lossy()));
+
+    // Without the option, `--keep` would write beside a named scenario.
+    let names_folder = folder != Path::new(SCENARIO_DIRECTORY) || !scenarios.is_empty();
+    let keep_all = check_command(scenarios, names_folder.then_some(folder)) + " --keep";
+
+    // A plain `--keep` records every seed. With real software it also adds newly flagged ones.
+    let can_keep_all = (changes.iter().flatten())
+        .all(|change| change.is_safe_to_keep() && !change.has_real_software);
+
+    let advise = |change: KeptSeedChange| {
+        let command = if can_keep_all {
+            keep_all.clone()
+        } else {
+            format!("rebound check {}{folder_option} --keep", change.arguments)
+        };
+        KeepAdvice { change, command }
+    };
+    changes
+        .into_iter()
+        .map(|change| change.map(advise))
+        .collect()
+}
+
 /// Returns the command that checks `paths`, with `folder` as its `--scenarios`.
-pub fn check_command(paths: &[PathBuf], folder: Option<&Path>) -> String {
+fn check_command(paths: &[PathBuf], folder: Option<&Path>) -> String {
     let mut command = "rebound check".to_owned();
     for path in paths {
         command += &format!(" {}", shell_path(&path.to_string_lossy()));

@@ -20,7 +20,7 @@ use crate::arguments::{
 };
 use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
-use crate::output::Output;
+use crate::output::{Output, ReportView};
 use crate::render::{report, text};
 use crate::{progress, writer};
 
@@ -107,10 +107,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         .map(|row| &row.first_runs[0].plan);
     replay_files::save_or_warn(plans.map(|plan| (plan.path.as_str(), &*plan.written)));
 
-    let markdown = || report::benchmark::markdown(&result);
+    let markdown = || report::benchmark::document(ReportView::SUMMARY, &result).markdown_file();
     out.report(&result, |out| match arguments.table.table {
         TableFormat::Markdown => markdown(),
-        TableFormat::Terminal | TableFormat::Csv => text::benchmark::text(out, &result),
+        TableFormat::Terminal | TableFormat::Csv => {
+            report::benchmark::document(out.view(), &result).text(out.view())
+        }
     })?;
     out.flush()?;
     arguments.summary.write(markdown)?;

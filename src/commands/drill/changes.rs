@@ -12,15 +12,13 @@ use rebound_drill::risk::DrillRisk;
 use rebound_drill::settings::OUTPUT_FOLDER;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::InitReport;
-use super::fixed_drills::FixTable;
+use super::{InitReport, fixed_drills};
 use crate::exit::Failure;
-use crate::output::{Output, print_warning};
-use crate::render::ci::{self, markdown};
-use crate::render::html::{Markup, markup};
-use crate::render::report;
+use crate::output::print_warning;
+use crate::render::document::markdown::{fenced, readable_paragraph as prose};
+use crate::render::document::{Document, RichText, gap, heading, lines, paragraph};
 use crate::render::text::recipe;
-use crate::render::text::row::{RowExplanation, RowFact, SharedExplanation, TrialRow};
+use crate::render::text::row::RowFact;
 use crate::writer;
 
 pub const IN_ORDER: &str = "Each builds on the earlier ones.";
@@ -119,23 +117,17 @@ impl<'a> StepsSection<'a> {
         Some(command.trim_end_matches('\n'))
     }
 
-    /// Returns a row that the formats render as they do an explanation.
-    fn row(&self) -> TrialRow {
-        let facts = self.facts.iter();
-        let mut evidence = facts
-            .map(|(label, text)| RowFact::prose(label, text))
-            .collect_vec();
-        evidence.extend(step_facts(&self.steps));
+    fn heading(&self) -> String {
+        format!("{}: {}", self.name, self.title)
+    }
 
-        TrialRow {
-            name: self.name.clone(),
-            explanations: vec![RowExplanation {
-                title: self.title.clone(),
-                evidence,
-                ..RowExplanation::default()
-            }],
-            ..TrialRow::default()
-        }
+    /// Returns its facts, and then its steps.
+    fn row_facts(&self) -> Vec<RowFact> {
+        let facts = self
+            .facts
+            .iter()
+            .map(|(label, text)| RowFact::prose(label, text));
+        facts.chain(step_facts(&self.steps)).collect()
     }
 }
 
@@ -150,7 +142,7 @@ fn defects_section(report: &InitReport) -> String {
     let items = risks
         .filter(|risk| risk.defect.is_some() && !has_change(risk))
         .map(|risk| chain!([&risk.why], &risk.fix).join(" "))
-        .map(|text| format!("- {}\n", markdown::readable_paragraph(&text)))
+        .map(|text| format!("- {}\n", prose(&text)))
         .join("");
 
     if items.is_empty() {
@@ -165,7 +157,7 @@ pub fn save(report: &InitReport) -> Option<String> {
     if report.procedure.is_none() && defects.is_empty() {
         return None;
     }
-    let steps = markdown(report, markdown::readable_paragraph);
+    let steps = runbook_file(report);
     let text = format!("## rebound drill: changes\n\n{ORDER}\n{defects}{steps}");
 
     // With this name, the steps of one deployment never replace or pass for those of another.
@@ -183,9 +175,9 @@ pub fn save(report: &InitReport) -> Option<String> {
     Some(path.display().to_string())
 }
 
-/// Returns the table of fixes, and a section for each change and each recipe. `prose` escapes a sentence.
-pub fn markdown(report: &InitReport, prose: fn(&str) -> String) -> String {
-    let mut text = FixTable::of(report).map_or(String::new(), |table| table.markdown());
+/// Returns the [`document`] as a file that is also read as plain text, with numbered steps.
+fn runbook_file(report: &InitReport) -> String {
+    let mut text = Document::from(fixed_drills::table(report)).markdown();
     for section in StepsSection::all(report) {
         text += &format!("\n### {}: {}\n\n", section.name, prose(&section.title));
         if let Some(runbook) = section.runbook {
@@ -205,39 +197,28 @@ pub fn markdown(report: &InitReport, prose: fn(&str) -> String) -> String {
             }
         }
         if let Some(command) = section.diff_command() {
-            text += &format!("\n{}", markdown::fenced("sh", command));
+            text += &format!("\n{}", fenced("sh", command));
         }
     }
-    text + &ci::trial::recipes(recipe_excerpts(&report.advice))
+    text + &recipe::sections(recipe_excerpts(&report.advice)).markdown()
 }
 
-pub fn text(report: &InitReport, out: &Output) -> String {
-    let mut text = FixTable::of(report).map_or(String::new(), |table| table.text());
+/// Returns the table of fixes, and a section for each change and each recipe.
+pub fn document(report: &InitReport) -> Document {
+    let mut changes = Document::from(fixed_drills::table(report));
     for section in StepsSection::all(report) {
-        text += &SharedExplanation::text_of(&[section.row()], out);
-        if let Some(command) = section.diff_command() {
-            text += &format!("\n{command}\n");
-        }
+        changes += heading(RichText::bold(section.heading()));
+        changes += section
+            .runbook
+            .map(|runbook| paragraph(&runbook.purpose).not_in_terminal());
+        changes += section
+            .row_facts()
+            .iter()
+            .map(RowFact::document)
+            .collect::<Document>();
+        changes += section.diff_command().map(|command| gap() + lines(command));
     }
-    text + &recipe::text(out, recipe_excerpts(&report.advice))
-}
-
-pub fn html(report: &InitReport) -> Markup {
-    let mut html = FixTable::of(report).map_or(Markup::default(), |table| table.html());
-    for section in StepsSection::all(report) {
-        html.push(report::trial::explanations(&[section.row()]));
-        if let Some(command) = section.diff_command() {
-            let lines = command.lines().map(|line| {
-                let parts = line.split('\t').map(|part| markup!("{}", part));
-                Markup::joined(parts.collect_vec(), "\t")
-            });
-            html.push(markup!(
-                "<pre>{}</pre>\n",
-                Markup::joined(lines.collect_vec(), "\n")
-            ));
-        }
-    }
-    html
+    changes + recipe::sections(recipe_excerpts(&report.advice))
 }
 
 /// Returns the whole procedure if a change is for `drill`, for a case that stands alone.
@@ -249,9 +230,13 @@ pub fn details_for(drill: &str, report: &InitReport) -> Vec<(&'static str, Strin
 
     let mut details = Vec::new();
     for section in StepsSection::all(report) {
-        details.push(("change", format!("{}: {}", section.name, section.title)));
-        let row = section.row();
-        details.extend(row.facts().into_iter().map(|fact| (fact.label, fact.text)));
+        details.push(("change", section.heading()));
+        details.extend(
+            section
+                .row_facts()
+                .into_iter()
+                .map(|fact| (fact.label, fact.text)),
+        );
         if let Some(command) = section.diff_command() {
             details.extend(command.lines().map(|line| ("diff", line.to_owned())));
         }

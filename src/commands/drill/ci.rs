@@ -6,8 +6,8 @@ use rebound_drill::outcome::DrillOutcome;
 
 use super::report::INTERRUPTED_SEARCH;
 use super::{InitReport, changes, facts, gate};
-use crate::render::ci::markdown::paragraph;
-use crate::render::ci::{self, CiAssertionKind, CiCase, CiCaseStatus, CiReport};
+use crate::output::ReportView;
+use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport};
 use crate::render::text::baseline::describe_harm_change;
 use crate::render::text::row::TrialRow;
 
@@ -16,16 +16,9 @@ impl InitReport {
     pub(super) fn add_cases(&self, ci_report: &mut CiReport) {
         let table = self.table(false);
         ci_report.heading = self.headline();
-        ci_report.opening = self.markdown_opening();
-        ci_report.table = table.cells();
+        ci_report.opening =
+            self.lead_and_servers(ReportView::SUMMARY) + self.body(ReportView::SUMMARY);
         ci_report.recipes = recipe_excerpts(&self.advice).cloned().collect();
-        ci_report.explanations = [
-            changes::markdown(self, paragraph),
-            ci::trial::explanations(&table.rows),
-            ci::trial::list("Warnings", self.warnings.clone()),
-            ci::trial::list("Notes", chain!(self.conclusion(), self.caveats())),
-        ]
-        .concat();
 
         for (drill, row) in self.drills.iter().zip(&table.rows) {
             ci_report.cases.push(self.case(drill, row, ci_report));
@@ -55,30 +48,6 @@ impl InitReport {
 
         let report = self.clone();
         ci_report.page = Some(Box::new(move || report.page()));
-    }
-
-    fn markdown_opening(&self) -> String {
-        let mut text = self
-            .lead()
-            .iter()
-            .map(|line| format!("\n{}\n", paragraph(line)))
-            .join("");
-        if let Some(table) = facts::table(&self.servers) {
-            text += &format!("\n{}", table.markdown());
-        }
-        if let Some(legend) = &self.legend {
-            text += &format!("\n{}\n", paragraph(legend));
-        }
-
-        for (number, risk) in (1..).zip(&self.risks) {
-            let body = chain!([&risk.why], &risk.fix).join(" ");
-            text += &format!(
-                "\n{number}. **{}** {}\n",
-                paragraph(&risk.title),
-                paragraph(&body)
-            );
-        }
-        text
     }
 
     /// Returns a case that stands alone, with its risks, caveats and changes.
@@ -111,7 +80,7 @@ impl InitReport {
         }
         let servers = facts::table(&self.servers).into_iter();
         for line in servers
-            .flat_map(|table| table.aligned().lines().collect_vec())
+            .flat_map(|table| table.aligned(ReportView::SUMMARY, 0).lines().collect_vec())
             .chain(self.legend.clone())
         {
             case.details.push(("facts", line));

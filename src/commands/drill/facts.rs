@@ -6,7 +6,7 @@ use rebound_drill::rehearsal::Rehearsal;
 use rebound_import::drill::{ServerFact, ServerFacts};
 use rebound_import::variation::AssumedSubject;
 
-use crate::render::plain_table::PlainTable;
+use crate::render::document::Table;
 
 const HEAD: [&str; 6] = [
     "server",
@@ -18,8 +18,8 @@ const HEAD: [&str; 6] = [
 ];
 
 /// Returns the table, in which equal servers share a row, unless it would be empty.
-pub(super) fn table(servers: &[ServerFacts]) -> Option<PlainTable> {
-    let mut rows = Vec::new();
+pub(super) fn table(servers: &[ServerFacts]) -> Option<Table> {
+    let mut table = Table::new("The servers").texts(HEAD);
     for first in servers.iter().unique_by(|server| server.all()) {
         let equal = servers.iter().filter(|server| server.all() == first.all());
         let name = match equal.count() {
@@ -27,9 +27,9 @@ pub(super) fn table(servers: &[ServerFacts]) -> Option<PlainTable> {
             all if all == servers.len() => format!("all {all}"),
             some => format!("{} and {} more", first.name, some - 1),
         };
-        rows.push([name].into_iter().chain(first.all().map(cell)).collect());
+        table.row([name].into_iter().chain(first.all().map(cell)));
     }
-    (!rows.is_empty()).then_some(PlainTable { head: &HEAD, rows })
+    (!table.rows.is_empty()).then_some(table)
 }
 
 fn cell(fact: &ServerFact) -> String {

@@ -1,4 +1,4 @@
-//! The table of every drill before and after the plain fixes, in each format.
+//! The table of every drill before and after the plain fixes.
 
 use itertools::Itertools;
 use rebound_drill::fixes::FixedDrill;
@@ -6,8 +6,8 @@ use rebound_trial::figures::FailoverFigures;
 
 use super::InitReport;
 use super::rows::{loss_cell, outage_cell};
-use crate::render::html::{Markup, markup};
-use crate::render::plain_table::PlainTable;
+use crate::output::ReportView;
+use crate::render::document::{Document, Table, gap, line, lines};
 
 const HEAD: [&str; 6] = [
     "drill",
@@ -18,49 +18,26 @@ const HEAD: [&str; 6] = [
     "helped by",
 ];
 
-pub struct FixTable {
-    caption: String,
-    table: PlainTable,
-}
-
-impl FixTable {
-    /// Returns `None` without a plain fix.
-    pub fn of(report: &InitReport) -> Option<FixTable> {
-        let procedure = report.procedure.as_ref()?;
-        if procedure.drills.is_empty() {
-            return None;
-        }
-
-        let changes = match procedure.plain_count() {
-            1 => "change 1".to_owned(),
-            2 => "changes 1 and 2".to_owned(),
-            last => format!("changes 1 to {last}"),
-        };
-        let rows = procedure.drills.iter().map(|fixed| cells(fixed, report));
-        Some(FixTable {
-            caption: format!("Each drill today, and after {changes}:"),
-            table: PlainTable {
-                head: &HEAD,
-                rows: rows.collect(),
-            },
-        })
+/// Returns `None` without a plain fix.
+pub fn table(report: &InitReport) -> Option<Document> {
+    let procedure = report.procedure.as_ref()?;
+    if procedure.drills.is_empty() {
+        return None;
     }
 
-    pub fn markdown(&self) -> String {
-        format!("\n{}\n\n{}", self.caption, self.table.markdown())
+    let changes = match procedure.plain_count() {
+        1 => "change 1".to_owned(),
+        2 => "changes 1 and 2".to_owned(),
+        last => format!("changes 1 to {last}"),
+    };
+    let mut table = Table::new("The effect of the changes").texts(HEAD);
+    for fixed in &procedure.drills {
+        table.row(cells(fixed, report));
     }
 
-    pub fn text(&self) -> String {
-        format!("\n{}\n{}", self.caption, self.table.aligned().render())
-    }
-
-    pub fn html(&self) -> Markup {
-        markup!(
-            "<p class=\"prose\">{}</p>\n{}",
-            self.caption,
-            self.table.html()
-        )
-    }
+    let aligned = lines(table.aligned(ReportView::SUMMARY, 0).render());
+    let caption = line(format!("Each drill today, and after {changes}:"));
+    Some(gap() + caption + Document::from(table).or_in_terminal(aligned))
 }
 
 fn cells(fixed: &FixedDrill, report: &InitReport) -> Vec<String> {

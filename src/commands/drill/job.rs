@@ -165,7 +165,7 @@ impl Arguments {
         );
         report.drills = drills;
         report.accept_defects();
-        print_now(&report.opening_text(out), out)?;
+        print_now(&report.opening(out.view()).text(out.view()), out)?;
 
         let ended = self.find_fixes(rehearsal, report, ended, out)?;
         print_now(&report.table_text(out), out)?;

@@ -1,65 +1,59 @@
-//! The report as an HTML page.
+//! The report below its opening, for a page and for a summary.
 
-use rebound_drill::fixes::recipe_excerpts;
+use rebound_drill::outcome::DrillOutcome;
 use rebound_drill::risk::DrillRisk;
 
-use super::{InitReport, changes, facts};
-use crate::render::html::{self, Markup, markup};
-use crate::render::report::assets;
-use crate::render::report::trial::{
-    chart, folded, paragraphs, recipes, section, table_below_causes, verdict,
-};
+use super::{InitReport, changes};
+use crate::output::ReportView;
+use crate::render::document::{Document, RichText, heading, list, paragraph, paragraphs, title};
+use crate::render::html;
+use crate::render::report::trial::{chart, table_below_causes};
+use crate::render::text::format::count;
 use crate::render::text::row::TrialRow;
 
 const TITLE: &str = "Failover drills";
 
 impl InitReport {
     pub(super) fn page(&self) -> String {
-        let details = self.drills.iter().map(|drill| {
-            let run = drill
-                .evidence
-                .first()
-                .and_then(|evidence| evidence.run.as_ref());
-            markup!("{}{}", paragraphs(&drill.description), chart(run))
-        });
+        let view = ReportView::PAGE;
+        html::page(TITLE, title(TITLE) + self.opening(view) + self.body(view)).render()
+    }
 
-        let has_risk = |row: &TrialRow| {
-            let mut risks = self.risks.iter();
-            risks.any(|risk| risk.is_shown_in(&row.name))
-        };
+    pub(super) fn body(&self, view: ReportView) -> Document {
+        let mut body: Document = (1..).zip(&self.risks).map(describe_risk).collect();
+        body += paragraphs(self.conclusion());
 
-        let parts = [
-            html::heading(TITLE, &markup!("{}", self.summary())),
-            verdict(Some(self.tone()), &self.headline()),
-            paragraphs(self.lead()),
-            facts::table(&self.servers).map_or_else(Markup::default, |table| table.html()),
-            paragraphs(&self.legend),
-            risks(&self.risks),
-            paragraphs(self.conclusion()),
-            table_below_causes(&self.table(false), details, has_risk),
-            changes::html(self),
-            recipes(recipe_excerpts(&self.advice)),
-            section("Warnings", &self.warnings),
-            section("Caveats", &self.caveats()),
-            folded("Assumed", &self.open_assumptions(true)),
-        ];
-        assets::page(TITLE, parts, None)
+        let has_risk = |row: &TrialRow| self.risks.iter().any(|risk| risk.is_shown_in(&row.name));
+        let details = |index: usize| self.row_details(&self.drills[index]);
+        body += table_below_causes(view, &self.table(false), details, has_risk);
+
+        body += changes::document(self);
+        body += list(&self.warnings).below(heading("Warnings"));
+        body += heading("Notes") + paragraph(self.summary()) + list(self.caveats());
+        let assumptions = count(self.assumptions.len() as u64, "assumption");
+        body + list(self.open_assumptions(true)).folded(assumptions)
+    }
+
+    fn row_details(&self, drill: &DrillOutcome) -> Document {
+        let mut sources =
+            "The row has the worst figures of all its runs, and the chart is of one of them."
+                .to_owned();
+        if self.guesses_library {
+            sources += " Its clients stand in for a library that no input names, so the row does not \
+                        count their own mistakes, such as a repeated write.";
+        }
+        let run = drill
+            .evidence
+            .first()
+            .and_then(|evidence| evidence.run.as_ref());
+        paragraphs(&drill.description) + chart(run).below(paragraph(sources).classed("note"))
     }
 }
 
-fn risks(risks: &[DrillRisk]) -> Markup {
-    if risks.is_empty() {
-        return Markup::default();
+fn describe_risk((number, risk): (usize, &DrillRisk)) -> Document {
+    let mut name = RichText::bold(format!("Risk {number}: {}", risk.title));
+    if !risk.drills.is_empty() {
+        name = name + format!(" ({})", risk.drills.join(", "));
     }
-
-    let items = risks.iter().map(|risk| {
-        markup!(
-            "<li><p class=\"prose\"><b>{}</b> <small>{}</small><br>\n{}<br>\n{}</p></li>\n",
-            risk.title,
-            risk.drills.join(", "),
-            html::prose(&risk.why),
-            risk.fix.as_deref().map(html::prose)
-        )
-    });
-    markup!("<ol>\n{}</ol>\n", items.collect::<Markup>())
+    paragraph(name) + paragraph(&risk.why) + paragraphs(&risk.fix)
 }

@@ -12,8 +12,9 @@ use textwrap::core::display_width;
 
 use super::settings::describe_input;
 use super::{InitReport, changes, facts};
-use crate::output::{Output, Style};
-use crate::render::text::format::{count, in_verdict_colour, labelled, wrap};
+use crate::output::{Output, ReportView, Style};
+use crate::render::document::{Document, RichText, gap, lines, wide_paragraph};
+use crate::render::text::format::{count, labelled, wrap};
 use crate::render::text::row::SharedExplanation;
 use crate::render::text::width;
 
@@ -51,24 +52,19 @@ pub fn fix(risk: &DrillRisk) -> String {
 }
 
 impl InitReport {
-    /// Returns the lines above the risks.
-    pub(super) fn opening_text(&self, out: &Output) -> String {
-        let headline = wrap(&escape(&self.headline()), "");
-        let mut text = headline
-            .lines()
-            .map(|line| in_verdict_colour(out, self.tone(), line) + "\n")
-            .join("");
-        text += &paragraphs(&self.lead());
+    /// Returns the headline, and all that stands between it and the risks.
+    pub(super) fn opening(&self, view: ReportView) -> Document {
+        let headline = RichText::verdict(self.tone(), escape(&self.headline()));
+        wide_paragraph(headline).classed("answer") + self.lead_and_servers(view)
+    }
 
+    pub(super) fn lead_and_servers(&self, view: ReportView) -> Document {
+        let mut text = paragraphs(&self.lead());
         if let Some(table) = facts::table(&self.servers) {
-            text += &format!("\n{}", table.aligned().render_split(out, width::table()));
+            let aligned = table.aligned(view, 0).render_split(view, width::table());
+            text += gap() + Document::from(table).or_in_terminal(lines(aligned));
         }
-        text += &paragraphs(self.legend.as_slice());
-
-        if !self.risks.is_empty() {
-            text.push('\n');
-        }
-        text
+        text + paragraphs(self.legend.as_slice()) + (!self.risks.is_empty()).then(gap)
     }
 
     /// Returns the table, unless it would have no figure.
@@ -81,12 +77,12 @@ impl InitReport {
             // A drill that does not fit has no result, and so no colour.
             table.rows.retain(|row| row.tone.is_some());
         }
-        format!("\n{}", table.text(out))
+        format!("\n{}", table.document(out.view()).text(out.view()))
     }
 
     /// Returns the lines below the table.
     pub(super) fn closing_text(&self, out: &Output) -> String {
-        let mut text = paragraphs(&self.conclusion());
+        let mut text = paragraphs(&self.conclusion()).text(out.view());
         if !out.verbose() {
             text += &self.brief_caveats();
         }
@@ -108,7 +104,7 @@ impl InitReport {
 
         // A fix is safe only with its steps, so they are printed if they could not be saved.
         if out.verbose() || self.changes_file.is_none() {
-            text += &changes::text(self, out);
+            text += &changes::document(self).text(out.view());
         }
         if out.verbose() {
             text += &self.details(out);
@@ -206,7 +202,7 @@ impl InitReport {
         rows.sort_by_key(|row| Reverse(row.severity));
         format!(
             "{}\nThe drills:\n{}\n{}",
-            SharedExplanation::text_of(&rows, out),
+            SharedExplanation::sections(out.view(), &rows).text(out.view()),
             bullets(&faults.collect_vec()),
             self.scenario_text(out)
         )
@@ -287,8 +283,11 @@ fn note(label: &str, text: &str) -> String {
     labelled(label, NOTE_COLUMN, &escape(text))
 }
 
-fn paragraphs(texts: &[String]) -> String {
-    texts.iter().map(|text| wrap(&escape(text), "")).collect()
+fn paragraphs(texts: &[String]) -> Document {
+    texts
+        .iter()
+        .map(|text| wide_paragraph(escape(text)))
+        .collect()
 }
 
 fn bullets(items: &[String]) -> String {

@@ -312,7 +312,7 @@ fn print_story(
             let check = finding.check.name();
             text = format!(
                 "\nThe traffic behind {check}:\n{}",
-                text::exchange::indented(&exchange)
+                text::exchange::quotation(&exchange).text(out.view())
             );
         }
         text += &render_footer(out, &report, printed, omitted);

@@ -36,7 +36,7 @@ pub fn default_stem(document: &ReportDocument) -> String {
         }
         ReportDocument::Test(test) => format!("test-{}", test.deployment().replace(' ', "-")),
         ReportDocument::Audit(audit) => format!("audit-{}", audit.server),
-        ReportDocument::Check(_) => "check".to_owned(),
+        ReportDocument::Check(..) => "check".to_owned(),
     };
     sanitize(&name)
 }

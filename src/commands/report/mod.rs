@@ -172,7 +172,7 @@ fn announce(
     } else if out.quiet() {
         out.text(&format!("{}\n", sanitize::file_name(&shown)))?;
     } else {
-        let since = baseline::text(statuses, &[]);
+        let since = baseline::section(statuses, &[]).text(out.view());
         out.text(&format!("wrote {}{remark}\n{since}", escape(&shown)))?;
     }
     if arguments.open {

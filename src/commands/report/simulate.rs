@@ -70,7 +70,10 @@ fn sweep_document(
         Some(run) => run.fix(&finished, out)?,
         None => None,
     };
-    Ok(finished.document(fix))
+    Ok(ReportDocument::Sweep(
+        Box::new(swept.report),
+        fix.map(Box::new),
+    ))
 }
 
 fn comparison_document(
@@ -169,7 +172,7 @@ pub fn check(
         );
         return Err(Failure::new(Exit::NothingRan, message));
     }
-    Ok(ReportDocument::Check(Box::new(report)))
+    Ok(ReportDocument::Check(Box::new(report), Vec::new()))
 }
 
 /// Runs one seed under several behaviours.

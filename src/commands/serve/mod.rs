@@ -34,6 +34,7 @@ use crate::output::Output;
 use crate::render::ci::CiReport;
 use crate::render::report;
 use crate::render::text::format::counts;
+use crate::render::text::run;
 use crate::writer::{self, OutputKind};
 
 /// Arguments of `rebound serve`.
@@ -285,13 +286,13 @@ Failure::new(Exit::Nondeterminism, message)
             None => "With --record FILE, `rebound replay FILE` prints the events.".to_owned(),
         };
         let gap = if out.quiet() { "" } else { "\n" };
-        let context = crate::commands::run::RunOutputExtras {
+        let context = run::RunOutputExtras {
             replay: &replay,
             more: &text::wire(&report),
             verified: true,
             ..Default::default()
         };
-        let text = crate::commands::run::text(out, &report.run, &context);
+        let text = run::document(out.view(), &report.run, &context).text(out.view());
         out.text(&format!("{gap}{text}"))?;
     }
     saved?;

@@ -7,18 +7,25 @@ use rebound_advice::report::FindingFix;
 use rebound_sim::results::CheckId;
 use rebound_trial::judge::{Tolerance, verdict};
 
+use super::featured::FeaturedRun;
 use super::finished::FinishedSweep;
-use super::text::{current_plan, seed_to_inspect, seeds_done, verdicts, worst};
+use super::text::{add_causes, current_plan, figures, seed_to_inspect};
+use crate::output::ReportView;
 use crate::render::ci::{CiAssertionKind, CiCase, CiReport, Reproducer, SourceLocation};
-use crate::render::report::page;
-use crate::render::text::format::{
-    RunOrSweepMetrics, count, grouped, judged_checks, model_notice, share,
-};
-use crate::render::text::summary::{model_limits, step_count, worst_seed};
-use crate::render::text::{baseline, fix};
+use crate::render::report::{model_note, sweep_page};
+use crate::render::text::baseline;
+use crate::render::text::fix::next_command;
+use crate::render::text::format::{count, grouped, judged_checks, share};
+use crate::render::text::summary::{OneScreenReport, step_count, worst_seed};
+use crate::render::text::sweep::{seeds_done, verdicts, worst};
 
 /// Adds the sweep's heading, figures, page and cases to `ci_report`.
-pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>, fix: Option<&FindingFix>) {
+pub fn add(
+    ci_report: &mut CiReport,
+    finished: &FinishedSweep<'_>,
+    featured: Option<&FeaturedRun>,
+    fix: Option<&FindingFix>,
+) {
     ci_report.heading = format!(
         "{} under {}, seeds {}: {}",
         finished.report.scenario,
@@ -26,22 +33,21 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>, fix: Option<&
         finished.seeds,
         finished.verdict().name()
     );
-    ci_report.figures = summary_metrics(finished);
-    if let Some(fix) = fix {
-        ci_report
-            .figures
-            .insert(0, ("fix", fix::paragraphs(fix).join(" ")));
-    }
-    let warning = finished
-        .plan
-        .and_then(|plan| model_limits::warning(plan, &[finished.version]));
-    if let Some(warning) = warning {
-        ci_report.figures.insert(0, ("warning", warning));
-    }
 
-    let report = finished.document(fix.cloned());
-    let followed = finished.followed.clone();
-    ci_report.page = Some(Box::new(move || page(&report, &followed)));
+    let view = ReportView::SUMMARY;
+    let mut causes = OneScreenReport::default();
+    add_causes(&mut causes, view.brief(), finished, featured, fix);
+    let opening = causes.render(view) + next_command(fix);
+    let mut layout = OneScreenReport::default();
+    figures(finished).add_to(&mut layout, view);
+    let details = layout.render(view);
+
+    ci_report.opening = model_note(&finished.report.model) + opening.clone();
+    ci_report.details = details.clone();
+    let report = finished.report.clone();
+    ci_report.page = Some(Box::new(move || {
+        sweep_page(&report, opening.clone(), details.clone())
+    }));
 
     let checks = judged_checks(
         finished.report.real_servers.as_ref(),
@@ -56,39 +62,6 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>, fix: Option<&
         }
     }
     ci_report.cases.push(finished.verdict_case());
-}
-
-/// Returns the summary's figures. None depends on the wall clock.
-fn summary_metrics(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> {
-    let report = finished.report;
-    // Changes since the last report come first.
-    let followed = finished.followed.iter();
-    let mut figures: Vec<_> = followed
-        .map(|finding| (finding.course.name(), baseline::line(finding)))
-        .collect();
-    figures.extend(
-        finished
-            .remarks()
-            .into_iter()
-            .map(|remark| ("harm", remark)),
-    );
-    figures.extend([
-        ("seeds", seeds_done(report, finished.seeds)),
-        ("verdicts", verdicts(report)),
-    ]);
-    let at_risk = finished.report.notable_runs.harm.writes_at_risk;
-    figures.extend(
-        RunOrSweepMetrics::of_sweep(report)
-            .with_risk(at_risk)
-            .named(),
-    );
-    figures.extend(worst(report).map(|worst| ("worst", worst)));
-    if let Some(notice) = model_notice(&report.model) {
-        figures.push(("model", format!("this result {notice}")));
-    }
-    figures.push(("scenario", report.scenario_hash.clone()));
-    figures.push(("digest", report.digest.clone()));
-    figures
 }
 
 impl FinishedSweep<'_> {
@@ -166,7 +139,7 @@ impl FinishedSweep<'_> {
             expected: "every run clean".to_owned(),
             found: format!(
                 "{}; {}",
-                seeds_done(self.report, self.seeds),
+                seeds_done(self.report, self.seeds.count()),
                 verdicts(self.report)
             ),
             details,

@@ -3,7 +3,6 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_advice::report::FindingFix;
 use rebound_batch::baseline::FindingBaselineStatus::{Ongoing, Regressed};
 use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport, follow};
 use rebound_batch::sweep_growth::find_growths;
@@ -21,7 +20,7 @@ use crate::arguments::baseline::BaselineArguments;
 use crate::exit::{Exit, Failure, idle_programs};
 use crate::output::Output;
 use crate::render::ci::CiReport;
-use crate::render::report::{ReportDocument, SweepWithFix};
+use crate::render::report::SweepWithFix;
 use crate::render::text::baseline::describe_harm_change;
 use crate::render::text::format::{is_inconclusive, model_notice, scenario_file};
 use crate::render::text::summary::warnings::SimulatedVersions;
@@ -163,11 +162,6 @@ impl<'a> FinishedSweep<'a> {
         }
     }
 
-    /// Returns the contents of the sweep's page.
-    pub fn document(&self, fix: Option<FindingFix>) -> ReportDocument {
-        ReportDocument::Sweep(Box::new(self.report.clone()), fix.map(Box::new))
-    }
-
     /// Prints the result, and adds its cases to `ci_report`.
     pub fn print(
         &self,
@@ -192,7 +186,7 @@ impl<'a> FinishedSweep<'a> {
             self.path(),
             self.version.name
         );
-        cases::add(ci_report, self, fix.as_ref());
+        cases::add(ci_report, self, featured.as_ref(), fix.as_ref());
 
         let mut printed = SweepWithFix {
             report: self.report.clone(),
@@ -206,7 +200,8 @@ impl<'a> FinishedSweep<'a> {
                 .add_timing(progress.elapsed, progress.seeds, progress.events);
         }
         out.report(&printed, |out| {
-            text::text(out, self, featured.as_ref(), printed.fix.as_ref())
+            text::document(out.view(), self, featured.as_ref(), printed.fix.as_ref())
+                .text(out.view())
         })?;
         out.flush()
     }

@@ -13,15 +13,18 @@ use rebound_sim::results::{Owner, SweepReport};
 use rebound_sim::scenario::scenario_arguments;
 
 use super::finished::FinishedSweep;
-use super::text::{render_warnings, summary};
+use super::text::{figures, list_warnings};
 use super::{Arguments, default_seeds};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
+use crate::render::document::gap;
 use crate::render::text::format::{count, grouped, server_options, verdict, wrap, wrapped_row};
+use crate::render::text::summary::OneScreenReport;
 use crate::render::text::summary::findings::signature_text;
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
+use crate::render::text::{baseline, sweep};
 use crate::writer::{self, OutputKind};
 
 /// The options that apply only with `--swarm`.
@@ -198,13 +201,13 @@ fn text(
     text.push_str(&render_findings(&ranked));
 
     if !out.quiet() {
-        text.push_str(&crate::render::text::baseline::text(
-            &finished.followed,
-            &[],
-        ));
-        text.push_str(&render_warnings(out, finished));
-        text.push('\n');
-        text.push_str(&summary(out, finished));
+        let view = out.view();
+        let mut totals = OneScreenReport::default();
+        totals
+            .required(baseline::section(&finished.followed, &[]) + list_warnings(finished) + gap());
+        figures(finished).add_totals(&mut totals, view);
+        totals.required(sweep::hashes(view, finished.report));
+        text.push_str(&totals.whole().text(view));
         text.push_str(&render_coverage(out, &report.coverage));
     }
     if !report.finds.is_empty() {

@@ -1,133 +1,97 @@
-//! The text output of `rebound sweep`.
+//! The parts of a sweep's document that need its scenario or its options.
 
-use std::iter::once;
 use std::sync::Arc;
 
-use itertools::Itertools;
 use rebound_advice::report::FindingFix;
-use rebound_batch::{Seeds, SweepProgress};
-use rebound_sim::results::{ChainLengthBucket, MODEL, SweepReport, TruncatedSeedList, Verdict};
+use rebound_batch::SweepProgress;
+use rebound_sim::results::{MODEL, Verdict};
 use rebound_sim::scenario::Plan;
 use rebound_trial::judge::{self, Tolerance};
 
 use super::featured::FeaturedRun;
 use super::finished::FinishedSweep;
-use crate::output::{Output, Style};
+use crate::output::ReportView;
+use crate::render::document::{
+    Document, RichText, command, gap, line, next_command, paragraph, title, warning,
+};
 use crate::render::report::command_line;
-use crate::render::text::format::{
-    RunOrSweepMetrics, abridged, count, figure_rows, grouped, not_judged_row, rate, row, share,
-    short_span, unvalidated_row, verdict, wrapped_row,
-};
-use crate::render::text::programs;
-use crate::render::text::summary::Abbreviations;
-use crate::render::text::summary::owners::{excuse, owner_names};
-use crate::render::text::summary::warnings;
+use crate::render::text::format::{count, rate, short_span};
+use crate::render::text::summary::owners::excuse;
 use crate::render::text::summary::{
-    OneScreenReport, PartRank, SummaryOpening, findings, paragraph, worst_seed,
+    Abbreviations, OneScreenReport, PartRank, SummaryOpening, warnings, worst_seed,
 };
-use crate::render::text::table::AlignedTable;
-use crate::render::text::table::TextAlign::{Left, Right};
-use crate::render::text::{baseline, fix, latency, width};
+use crate::render::text::sweep::{self, SweepFigures};
+use crate::render::text::{baseline, fix, programs};
 
-/// Returns the whole text. For a flagged sweep, the last line is a replay command.
-pub fn text(
-    out: &Output,
+/// Returns the whole document. For a flagged sweep, the last line is a replay command.
+pub fn document(
+    view: ReportView,
     finished: &FinishedSweep<'_>,
     featured: Option<&FeaturedRun>,
     fix: Option<&FindingFix>,
-) -> String {
+) -> Document {
     let report = finished.report;
-    let mut layout = OneScreenReport::default();
-    layout.required(format!(
-        "{}, seeds {}: {}{}\n",
-        programs::subject(&report.scenario, &report.version),
-        finished.seeds,
-        verdict(out, finished.verdict()),
-        excuse(
-            finished.fail_on,
-            finished.verdict(),
-            judge::verdict(finished.objections(), Tolerance::None)
-        )
-    ));
+    let verdict = finished.verdict();
+    let subject = programs::subject(&report.scenario, &report.version);
+    let subject = RichText::from(format!("{subject}, seeds {}: ", finished.seeds));
+    let deciding = judge::verdict(finished.objections(), Tolerance::None);
+    let excuse = excuse(finished.fail_on, verdict, deciding);
 
-    if !out.quiet() {
-        add_causes(&mut layout, out, finished, featured, fix);
-        add_figures(&mut layout, out, finished);
+    let mut layout = OneScreenReport::default();
+    layout.required(title(
+        subject + RichText::verdict(verdict, verdict.name()) + excuse,
+    ));
+    if !view.is_quiet {
+        add_causes(&mut layout, view, finished, featured, fix);
+        figures(finished).add_to(&mut layout, view);
         add_next_commands(&mut layout, finished, fix);
-    } else if finished.verdict() == Verdict::Inconclusive
-        && let Some(caveat) = SummaryOpening::sweep_caveats(report).first()
-    {
-        layout.required(paragraph(caveat, ""));
+    } else if verdict == Verdict::Inconclusive {
+        layout.required(SummaryOpening::sweep_caveats(report).first().map(paragraph));
     }
 
     if let Some(seed) = featured_seed(finished) {
-        if !out.quiet() {
-            layout.required(format!("To see the events of seed {seed}:\n"));
+        if !view.is_quiet {
+            layout.required(line(format!("To see the events of seed {seed}:")));
         }
-        layout.required(finished.replay(seed) + "\n");
+        layout.required(command(finished.replay(seed)));
     }
-    layout.render(out.verbose())
+    layout.render(view)
 }
 
-/// Adds the opening, and the causes and the fix of the `featured` run.
-fn add_causes(
+/// Adds the opening, the causes and the fix of the `featured` run, and the warnings.
+pub fn add_causes(
     layout: &mut OneScreenReport,
-    out: &Output,
+    view: ReportView,
     finished: &FinishedSweep<'_>,
     featured: Option<&FeaturedRun>,
     fix: Option<&FindingFix>,
 ) {
-    let report = finished.report;
-    if report.seeds.done < finished.seeds.count() {
-        let done = seeds_done(report, finished.seeds);
-        layout.required(paragraph(&format!("The sweep is incomplete ({done})."), ""));
-    }
-
+    let seed = featured.map(FeaturedRun::seed);
     let outage = featured.and_then(FeaturedRun::outage);
-    let mut opening = SummaryOpening::of_sweep(report, outage.as_ref());
-    if let Some(run) = featured {
-        opening.impact += &format!(" Seed {} is explained below.", run.seed());
-    }
-    for sentences in opening.paragraphs() {
-        layout.required(paragraph(sentences, ""));
-    }
+    layout.required(sweep::opening(
+        finished.report,
+        finished.seeds.count(),
+        seed,
+        outage.as_ref(),
+    ));
 
     if let Some(run) = featured {
         let plan = finished.plan;
         let names = plan.map_or_else(Abbreviations::default, |plan| Abbreviations::of(plan));
-        run.add_to(layout, out, fix, &names);
+        run.add_to(layout, view, fix, &names);
     }
-    layout.optional(PartRank::Warning, render_warnings(out, finished));
+    layout.optional(PartRank::Warning, list_warnings(finished));
 }
 
-/// Adds the findings by check, the seeds that are worth a look, and the figures.
-fn add_figures(layout: &mut OneScreenReport, out: &Output, finished: &FinishedSweep<'_>) {
-    let report = finished.report;
-    let table = findings_table(report);
-    layout.shortenable(PartRank::MainDetail, table, name_checks(report));
-    layout.required(baseline::text(&finished.followed, &finished.remarks()));
-
-    layout.required("\n");
-    layout.required(seed_lists(out, report));
-    layout.optional(PartRank::Evidence, worst_rows(out, report));
-    for (rank, rows) in metric_rows(out, finished) {
-        match rank {
-            Some(rank) => layout.optional(rank, rows),
-            None => layout.required(rows),
-        }
+pub fn figures<'a>(finished: &FinishedSweep<'a>) -> SweepFigures<'a> {
+    let progress = finished.progress.filter(|progress| progress.seeds > 0);
+    SweepFigures {
+        report: finished.report,
+        requested_seeds: finished.seeds.count(),
+        since: baseline::section(&finished.followed, &finished.remarks()),
+        speed: progress.map(describe_speed),
+        programs: finished.programs(),
     }
-
-    let groups = latency::groups_of_sweep(report);
-    if out.verbose() {
-        layout.required(programs::processor_row(&finished.programs()));
-        layout.required(latency::table(&groups));
-        layout.required(longest_chains(report) + "\n");
-    } else {
-        layout.optional(PartRank::Remark, latency::outages(&groups));
-        let more = wrapped_row("more", "--verbose prints all figures");
-        layout.optional(PartRank::Figures, more);
-    }
-    layout.required(render_hashes(out, report));
 }
 
 /// Adds the list of next commands, apart from its last entry, which replays the featured seed.
@@ -141,14 +105,13 @@ fn add_next_commands(
     };
     let is_flagged = featured_seed(finished).is_some();
     let Some(plan) = current_plan(finished) else {
-        return layout.required(if is_flagged { "\n" } else { "" });
+        return layout.required(is_flagged.then(gap));
     };
 
-    layout.required(format!("\n{}", fix::next_command(fix)));
-    let scenario = plan.arguments();
+    layout.required(gap() + fix::next_command(fix));
     let options = finished.version.options();
-    let explain =
-        format!("To explain seed {seed}:\nrebound run {scenario} --seed {seed} {options}\n");
+    let run = format!("rebound run {} --seed {seed} {options}", plan.arguments());
+    let explain = next_command(format!("To explain seed {seed}:"), run);
     if !is_flagged {
         return layout.required(explain);
     }
@@ -156,29 +119,27 @@ fn add_next_commands(
     layout.required(command_line::to_find_delays(plan, seed, finished.version));
 
     if let Some(keep) = command_line::to_keep_seed(plan, seed, finished.version) {
-        let mut commands = format!("To keep it for CI:\n{keep}\n");
+        let mut commands = next_command("To keep it for CI:", keep);
         if let Some(release) = fix.and_then(FindingFix::plain_upgrade) {
-            commands += &format!("To test it on the fix:\nrebound check --version {release}\n");
+            let retest = format!("rebound check --version {release}");
+            commands += next_command("To test it on the fix:", retest);
         }
         layout.optional(PartRank::NextCommand, commands);
     }
 }
 
 /// Returns the warnings after a blank line, or nothing if there are none.
-pub fn render_warnings(out: &Output, finished: &FinishedSweep<'_>) -> String {
+pub fn list_warnings(finished: &FinishedSweep<'_>) -> Document {
     let Some(plan) = finished.plan else {
-        return String::new();
+        return Document::default();
     };
+    let report = finished.report;
     let mut all = warnings::of_scenario(plan, finished.versions());
-    all.extend(warnings::of_result(
-        plan,
-        &finished.report.groups,
-        &finished.report.writes,
-    ));
-    let gap = (!all.is_empty()).then(|| "\n".to_owned());
-    gap.into_iter()
-        .chain(all.iter().map(|warning| warnings::text(out, warning)))
-        .collect()
+    all.extend(warnings::of_result(plan, &report.groups, &report.writes));
+    all.iter()
+        .map(|text| warning(text))
+        .collect::<Document>()
+        .below(gap())
 }
 
 /// Returns the scenario if this build can reproduce the sweep's runs.
@@ -188,54 +149,6 @@ pub fn current_plan<'a>(finished: &FinishedSweep<'a>) -> Option<&'a Arc<Plan>> {
     } else {
         None
     }
-}
-
-/// Returns the figures and hashes of the runs.
-pub fn summary(out: &Output, finished: &FinishedSweep<'_>) -> String {
-    let rows = metric_rows(out, finished).map(|(_, rows)| rows);
-    rows.concat() + &render_hashes(out, finished.report)
-}
-
-/// Returns the rows of the figures. Those without a rank limit what the result claims.
-fn metric_rows(out: &Output, finished: &FinishedSweep<'_>) -> [(Option<PartRank>, String); 8] {
-    let report = finished.report;
-    let seeds = finished.seeds;
-    let mut done = seeds_done(report, seeds);
-    if report.seeds.done < seeds.count() {
-        done = out.paint(Style::Warning, &done);
-    }
-    let speed = finished.progress.filter(|progress| progress.seeds > 0);
-    let at_risk = finished.report.notable_runs.harm.writes_at_risk;
-    let figures = RunOrSweepMetrics::of_sweep(report).with_risk(at_risk);
-    let steps = report.steps.iter().map(|step| {
-        let applied = grouped(step.applied);
-        let runs = count(step.runs, "seed");
-        let text = format!("{}: took effect in {applied} of {runs}", step.action);
-        wrapped_row(&format!("timeline[{}]", step.index), &text)
-    });
-
-    let speed = speed.map_or(String::new(), |progress| {
-        wrapped_row("speed", &describe_speed(progress))
-    });
-
-    let figure = Some(PartRank::Figures);
-    [
-        (figure, row("seeds", &done)),
-        (figure, wrapped_row("verdicts", &verdicts(report))),
-        (figure, steps.collect()),
-        (figure, figure_rows(out.verbose(), &figures)),
-        (Some(PartRank::Remark), speed),
-        (None, unvalidated_row(report.not_compared.as_deref())),
-        (None, not_judged_row(report.real_servers.as_ref())),
-        (None, programs::rows(&finished.programs())),
-    ]
-}
-
-fn render_hashes(out: &Output, report: &SweepReport) -> String {
-    let scenario = out
-        .verbose()
-        .then(|| row("scenario", &report.scenario_hash));
-    scenario.unwrap_or_default() + &row("digest", &report.digest)
 }
 
 fn describe_speed(progress: &SweepProgress) -> String {
@@ -248,184 +161,6 @@ fn describe_speed(progress: &SweepProgress) -> String {
         count(progress.events, "event"),
         short_span(nanos)
     )
-}
-
-/// Formats progress such as `40 of 100 done: stopped early`.
-pub fn seeds_done(report: &SweepReport, seeds: &Seeds) -> String {
-    let done = report.seeds.done;
-    let early = if done < seeds.count() {
-        ": stopped early"
-    } else {
-        ""
-    };
-    format!(
-        "{} of {} done{early}",
-        grouped(done),
-        grouped(seeds.count())
-    )
-}
-
-/// Formats the number of runs with each verdict.
-pub fn verdicts(report: &SweepReport) -> String {
-    format!(
-        "{} clean, {} flagged ({}), {} inconclusive",
-        grouped(report.verdicts.clean),
-        grouped(report.verdicts.flagged),
-        share(report.verdicts.flagged, report.seeds.done),
-        grouped(report.verdicts.inconclusive)
-    )
-}
-
-/// Lists the seeds with the longest chains, unless no command was redirected twice.
-pub fn worst(report: &SweepReport) -> Option<String> {
-    if report.hops.max_chain <= 1 {
-        return None;
-    }
-    let worst = report.worst_seeds.iter();
-    let worst = worst.map(|worst| format!("{} ({})", worst.seed, worst.max_chain));
-    let worst = worst.collect::<Vec<_>>().join(", ");
-    Some(format!("{worst}: seed (longest chain)"))
-}
-
-/// Returns the checks that have findings, the worst harm first.
-fn ranked_checks(report: &SweepReport) -> impl Iterator<Item = (&String, &u64)> {
-    let checks = report.findings.iter();
-    checks.sorted_by_key(|(check, _)| findings::typical_harm(check))
-}
-
-/// Returns the sentence that stands for the table of findings, unless only one check has any.
-fn name_checks(report: &SweepReport) -> String {
-    if report.findings.len() < 2 {
-        return String::new();
-    }
-    let describe = |(check, _): (&String, &u64)| {
-        let seeds = report.finding_seeds.get(check).copied().unwrap_or(0);
-        format!("{check} in {}", count(seeds, "seed"))
-    };
-    let checks = ranked_checks(report).map(describe).join(", ");
-    format!("\n{}", paragraph(&format!("Found: {checks}."), ""))
-}
-
-/// Returns a row for each check and each of its causes.
-fn findings_table(report: &SweepReport) -> String {
-    let mut table =
-        AlignedTable::new(2, [Left, Right, Right, Right, Left, Left]).min_widths(&[18, 6, 6, 10]);
-    table.push(["check", "seeds", "", "findings", "first seed", "owner"]);
-    let mut push = |label: &str, seeds, findings, first_seed: &str, owner: &str| {
-        let share = share(seeds, report.seeds.done);
-        table.push([
-            label,
-            &grouped(seeds),
-            &share,
-            &grouped(findings),
-            first_seed,
-            owner,
-        ]);
-    };
-
-    for (check, findings) in ranked_checks(report) {
-        let seeds = report.finding_seeds.get(check).copied().unwrap_or(0);
-        let first_seed = report.finding_first.get(check).map_or("", String::as_str);
-        push(check, seeds, *findings, first_seed, "");
-        for (cause, tally) in report.causes.get(check).into_iter().flatten() {
-            push(
-                &format!("  {cause}"),
-                tally.runs,
-                tally.findings,
-                &tally.first_seed,
-                &owner_names(&report.owners.of(check, Some(cause))),
-            );
-        }
-    }
-
-    if report.findings.is_empty() {
-        return String::new();
-    }
-
-    // In a narrow terminal, the owner takes the place of the number of findings.
-    let is_narrow = table.width() > width::table();
-    let columns = (1..6).filter(|column| *column != 3 || !is_narrow);
-    format!("\n{}", table.render_columns(columns))
-}
-
-/// Returns the rows that name the flagged and the inconclusive seeds.
-fn seed_lists(out: &Output, report: &SweepReport) -> String {
-    let mut lists = seed_row(out, "flagged", &report.flagged_seeds);
-    if let Some(note) = findings::unlisted_seeds_note(&report.flagged_seeds) {
-        lists += &wrapped_row("", &note);
-    }
-    lists + &seed_row(out, "inconclusive", &report.inconclusive_seeds)
-}
-
-/// Returns the rows that name the worst seeds.
-fn worst_rows(out: &Output, report: &SweepReport) -> String {
-    let mut lists = String::new();
-    for (label, seed, harm) in findings::worst_runs(&report.notable_runs) {
-        lists += &wrapped_row(label, &format!("{harm}, in seed {seed}"));
-    }
-    if out.verbose()
-        && let Some(worst) = worst(report)
-    {
-        lists.push_str(&wrapped_row("worst", &worst));
-    }
-    lists
-}
-
-/// The histogram's width limit, even on a wider terminal.
-const HISTOGRAM_COLUMNS: usize = 80;
-
-/// Returns a histogram of the runs by their longest redirect chain.
-fn longest_chains(report: &SweepReport) -> String {
-    let label = |lengths: &ChainLengthBucket| match (lengths.from, lengths.to) {
-        (0, _) => "none".to_owned(),
-        (from, to) if from == to => grouped(from),
-        (from, to) => format!("{} to {}", grouped(from), grouped(to)),
-    };
-    let chains = &report.longest_chains;
-    let Some(most) = chains.iter().map(|lengths| lengths.seeds).max() else {
-        return String::new();
-    };
-
-    let mut table = AlignedTable::new(2, [Right; 3]).min_widths(&[0, 0, 6]);
-    table.push(["redirects", "seeds"]);
-    for lengths in chains {
-        table.push([
-            label(lengths),
-            grouped(lengths.seeds),
-            share(lengths.seeds, report.seeds.done),
-        ]);
-    }
-
-    let columns = HISTOGRAM_COLUMNS.min(width::text());
-    let room = columns.saturating_sub(table.width() + 2).max(1);
-    let bars = chains.iter().map(|lengths| {
-        let length = u128::from(lengths.seeds) * room as u128 / u128::from(most.max(1));
-        // Even the smallest bucket gets a visible bar.
-        format!("  {}", "█".repeat((length as usize).max(1)))
-    });
-
-    let mut text = "\n  the longest chain of each seed\n".to_owned();
-    // The table's header has no bar.
-    for (line, bar) in table.lines().zip(once(String::new()).chain(bars)) {
-        text += &format!("{line}{bar}\n");
-    }
-    text
-}
-
-/// The most seeds that a row names without `--verbose`.
-const BRIEF_SEEDS: usize = 10;
-
-fn seed_row(out: &Output, label: &str, seeds: &TruncatedSeedList) -> String {
-    if seeds.count == 0 {
-        return String::new();
-    }
-
-    let listed = if out.verbose() || seeds.first.len() <= BRIEF_SEEDS {
-        abridged(&seeds.first, seeds.count)
-    } else {
-        abridged(&seeds.first[..BRIEF_SEEDS], seeds.count) + " (--verbose)"
-    };
-    wrapped_row(label, &format!("seeds {listed}"))
 }
 
 /// Returns the seed to explain and recommend, which is the worst flagged one.

@@ -29,6 +29,7 @@ use crate::arguments::{
     parse_wall_time,
 };
 use crate::exit::{Exit, Failure};
+use crate::output::ReportView;
 use crate::output::{Output, print_multiline};
 use crate::progress;
 use crate::render::ci::CiReport;
@@ -230,7 +231,7 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
 /// Prints what a failed control run shows, and returns the failure with its remedy.
 fn advise(error: TestError, options: &TestOptions) -> Failure {
     let message = error.to_string();
-    let (name, finding, mut program, remedy) = match error {
+    let (name, finding, mut program, remedy, has_traffic) = match error {
         TestError::Job(error) => return error.into(),
         TestError::NoCalls(_) | TestError::FixedAddress(_) => return Failure::usage(message),
         TestError::Overloaded { .. } => return Failure::new(Exit::Inconclusive, message),
@@ -239,7 +240,8 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
             finding,
             program,
             remedy,
-        } => (escape(&name), finding, [*program], remedy),
+            has_traffic,
+        } => (escape(&name), finding, [*program], remedy, has_traffic),
     };
 
     // A failed handshake or login is the cause, so it moves from the warnings to the message.
@@ -260,6 +262,7 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
         ]
     });
     for text in endings
+        .map(|ending| ending.text(ReportView::SUMMARY))
         .chain(programs::warnings(&program))
         .filter(|text| !text.is_empty())
     {
@@ -289,6 +292,9 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
         Failure::new(Exit::Inconclusive, message)
     } else if let Some(remedy) = remedy {
         Failure::usage(format!("{message} {remedy}"))
+    } else if !has_traffic && programs::warnings(&program).is_empty() {
+        // A dial or a lookup outside the scenario gives a warning, so it has not tried to connect.
+        Failure::usage(message)
     } else {
         Failure::usage(format!(
             "{message} {instructions} If it needs more than {}, raise --duration.",

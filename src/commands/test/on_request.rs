@@ -9,9 +9,9 @@ use super::runner::WrappedCommand;
 use crate::arguments::one_of;
 use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, print_multiline};
-use crate::render::ci::{CiAssertionKind, CiCase, CiReport, SourceLocation, markdown, trial};
-use crate::render::report::on_request::page;
+use crate::output::{Output, ReportView, print_multiline};
+use crate::render::ci::{CiAssertionKind, CiCase, CiReport, SourceLocation};
+use crate::render::html::page;
 use crate::render::text::{on_request as words, programs};
 
 #[derive(Args)]
@@ -64,7 +64,13 @@ pub fn run(
 
     add_cases(ci_report, &report);
     let exit = own_exit.unwrap_or(report.verdict.into());
-    ci_report.page = Some(Box::new(move || page(&report)));
+    ci_report.page = Some(Box::new(move || {
+        page(
+            "Failovers on request",
+            words::document(ReportView::PAGE.brief(), &report),
+        )
+        .render()
+    }));
     command.relay.check_delivery()?;
     Ok(exit)
 }
@@ -83,7 +89,7 @@ fn print(
         if command.relay.is_transparent {
             report.explanation.clone()
         } else {
-            words::text(out, report)
+            words::document(out.view(), report).text(out.view())
         }
     })?;
     replay_files::save_or_warn([(report.file.as_str(), &report.scenario)]);
@@ -98,7 +104,7 @@ fn print(
 /// Renders the report without the program's output, which a test runner shows in its own way.
 fn add_explanation(report: &mut OnRequestReport, out: &Output) {
     let output = std::mem::take(&mut report.output);
-    report.explanation = words::text(out, report);
+    report.explanation = words::document(out.view(), report).text(out.view());
     report.output = output;
 }
 
@@ -108,14 +114,8 @@ fn add_cases(ci_report: &mut CiReport, report: &OnRequestReport) {
 
     let table = words::table(report, false);
     let notes = words::notes(report);
-    ci_report.table = table.cells();
     ci_report.recipes.clone_from(&report.recipes);
-    ci_report.explanations = trial::explanations(&table.rows) + &trial::recipes(&report.recipes);
-    if !notes.is_empty() {
-        let replay = markdown::code_block(std::slice::from_ref(&report.replay));
-        ci_report.explanations +=
-            &format!("{}\n{replay}", trial::list("The whole run", notes.clone()));
-    }
+    ci_report.opening = words::body(ReportView::SUMMARY.brief(), report);
 
     let case = |failover, test: Option<&str>, verdict: Verdict| CiCase {
         scenario: escape(test.unwrap_or(&report.program.command)),

@@ -1,15 +1,14 @@
 //! The output of a finished test, shared by `test` and `merge`.
 
-use itertools::chain;
 use rebound_batch::program_test::{FailoverResult, TestReport, TestedProgram};
 use rebound_sim::results::Verdict;
 
 use super::KnownFailures;
 use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, print_message};
-use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation, trial};
-use crate::render::report::{ReportDocument, page};
+use crate::output::{Output, ReportView, print_message};
+use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation};
+use crate::render::report::{self, ReportDocument, page};
 use crate::render::text::suite::{self, ExplanationDetail};
 use crate::render::text::suite_terminal;
 
@@ -32,7 +31,7 @@ pub fn print(
         .baseline_offer(report)
         .filter(|_| exit == Exit::Flagged);
     out.report(report, |out| {
-        suite_terminal::text(out, report, offer.as_deref())
+        suite_terminal::document(out.view(), report, offer.as_deref()).text(out.view())
     })?;
     save_scenarios(report, exit)?;
     record_runs(report);
@@ -67,13 +66,11 @@ fn record_runs(report: &TestReport) {
 
 fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
     ci_report.series = format!("rebound test {}", report.deployment());
-    ci_report.heading = format!("{}, {}", suite::title(report), suite::headline(report));
-    ci_report.table = suite::table(report);
+    ci_report.heading = suite::verdict_line(report).plain();
+    ci_report.opening = report::suite::body(ReportView::SUMMARY, report);
 
     for program in &report.programs {
         let rows = suite::program_table(report, program, ExplanationDetail::Full).rows;
-        ci_report.explanations += &trial::explanations(&rows);
-        ci_report.explanations += &trial::new_output(&rows);
         for (result, row) in program.failovers.iter().zip(&rows) {
             let case = case(report, program, result, &ci_report.default_location);
             ci_report.cases.push(case.with_row(row));
@@ -81,15 +78,6 @@ fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
     }
 
     ci_report.recipes = report.recipes().into_iter().cloned().collect();
-    ci_report.explanations += &trial::recipes(report.recipes());
-
-    let notes = chain!(
-        suite::harm_changes(report),
-        suite::bounce_cause(report),
-        suite::legend(report, ExplanationDetail::Full),
-        suite::notes(report)
-    );
-    ci_report.explanations += &trial::list("Notes", notes);
 }
 
 fn case(

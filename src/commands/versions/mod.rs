@@ -268,7 +268,7 @@ fn render_table(out: &Output, versions: &[&Behaviour]) -> String {
         format!(
             "{}\n{}",
             wrap(heading, ""),
-            table.render_split(out, width::text())
+            table.render_split(out.view(), width::text())
         )
     };
     let mut sections = vec![

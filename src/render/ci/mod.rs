@@ -7,12 +7,10 @@ mod explanation;
 mod json_path;
 pub mod junit;
 mod location;
-pub mod markdown;
 mod report;
 mod rule;
 pub mod sarif;
 pub mod summary;
-pub mod trial;
 
 pub use explanation::Reproducer;
 pub use location::SourceLocation;

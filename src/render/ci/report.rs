@@ -14,7 +14,9 @@ use super::location::SourceLocation;
 use super::rule::CiRule;
 use crate::exit::Failure;
 use crate::output::mask_passwords;
+use crate::render::document::Document;
 use crate::render::text::format::count;
+use crate::render::text::row::TrialRow;
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
 
@@ -27,16 +29,11 @@ pub struct CiReport {
     pub series: String,
     /// The overall result, on one line.
     pub heading: String,
-    /// Markdown that precedes the table in the summary.
-    pub opening: String,
-    /// A header and rows of plain text. It may be empty.
-    pub table: Vec<Vec<String>>,
-    /// Markdown that explains the table's failovers, in place of a list of their cases.
-    pub explanations: String,
+    /// The parts of the summary that precede and follow its list of problems.
+    pub opening: Document,
+    pub details: Document,
     /// The client recipes to which remedies refer.
     pub recipes: Vec<RecipeExcerpt>,
-    /// Labelled overall figures.
-    pub figures: Vec<(&'static str, String)>,
     /// The cases, in the command's order.
     pub cases: Vec<CiCase>,
     /// Caveats that fail no case.
@@ -266,6 +263,22 @@ impl CiCase {
         }
     }
 
+    /// Gives a case that has its status the result and the facts of `row`.
+    pub fn with_row(mut self, row: &TrialRow) -> CiCase {
+        self.found.clone_from(&row.result);
+
+        // Only a failure has a message, and harm must not pass in silence.
+        if self.status == CiCaseStatus::Passed {
+            self.details.push(("result", row.result.clone()));
+        }
+        for fact in row.facts() {
+            let lines = fact.text.lines();
+            self.details
+                .extend(lines.map(|line| (fact.label, line.to_owned())));
+        }
+        self
+    }
+
     /// Returns the violated rule, if any. A flagged verdict has none, because the cases of its
     /// checks already report it.
     fn violated_rule(&self) -> Option<CiRule> {
@@ -352,8 +365,8 @@ impl CiCase {
             .collect()
     }
 
-    /// Returns the full description, including the events that led to the finding.
-    pub fn description(&self) -> String {
+    /// Returns the labelled facts of the case, ending with its replay command.
+    pub fn facts(&self) -> Vec<(&'static str, String)> {
         let mut rows = vec![("at", self.place.file_and_line())];
         if !self.expected.is_empty() {
             rows.push(("expected", self.expected.clone()));
@@ -363,9 +376,13 @@ impl CiCase {
         if let Some(reproducer) = &self.reproducer {
             rows.push(("replay", reproducer.replay()));
         }
+        rows
+    }
 
+    /// Returns the full description, including the events that led to the finding.
+    pub fn description(&self) -> String {
         let mut table = AlignedTable::new(0, [Left, Left]).min_widths(&[8]);
-        for (name, value) in rows {
+        for (name, value) in self.facts() {
             table.push([name, &escape(&value)]);
         }
         let mut lines: Vec<String> = table.lines().collect();

@@ -2,74 +2,52 @@
 
 use strum::VariantArray;
 
-use super::explanation::Reproducer;
-use super::markdown::{code_block, escape, paragraph, prose, table};
 use super::report::{CiAssertionKind, CiCase, CiCaseStatus, CiReport};
+use crate::render::document::{
+    Document, Table, command, fact, fact_with, heading, paragraph, title, warning,
+};
 use crate::render::text::format::{count, grouped};
 
 /// GitHub accepts 1 MiB for a step. This leaves some room for the step's other summaries.
 const MAX_BYTES: usize = 1_000_000;
 
-/// Renders the heading, the table, the problems, the figures, the warnings and the totals.
+/// Renders the heading, the command's opening, the problems, its details, the warnings and the totals.
 pub fn render(ci_report: &CiReport) -> String {
-    let mut text = format!("## {}: {}\n", ci_report.command, escape(&ci_report.heading));
-    text.push_str(&ci_report.opening);
-
-    let escaped = |row: &Vec<String>| -> Vec<_> { row.iter().map(|cell| escape(cell)).collect() };
-    let cells: Vec<_> = ci_report.table.iter().map(escaped).collect();
-    if let [head, rows @ ..] = &cells[..] {
-        let head: Vec<_> = head.iter().map(String::as_str).collect();
-        text += &format!("\n{}", table(&head, rows));
-    }
-
-    text.push_str(&ci_report.explanations);
-    text.push_str(&render_problems(ci_report));
-
-    if !ci_report.figures.is_empty() {
-        let rows: Vec<_> = ci_report
-            .figures
-            .iter()
-            .map(|(name, value)| vec![(*name).to_owned(), prose(value)])
-            .collect();
-        text.push_str(&format!("\n{}", table(&["", ""], &rows)));
-    }
-    for warning in &ci_report.warnings {
-        text.push_str(&format!("\n**Warning:** {}\n", prose(warning)));
+    let mut summary = title(format!("{}: {}", ci_report.command, ci_report.heading));
+    summary += ci_report.opening.clone() + problems(ci_report);
+    summary += ci_report.details.clone();
+    for text in &ci_report.warnings {
+        summary += warning(text);
     }
 
     // The heading counts failovers by result, whereas the totals would count harm as passed.
     if !ci_report.cases.iter().any(is_failover) {
-        text.push_str(&render_totals(ci_report));
+        summary += totals(ci_report);
     }
-    text.push_str(&skipped_files_table(ci_report));
-    text.push('\n');
-    text
+    (summary + skipped_files(ci_report)).markdown_file() + "\n"
 }
 
 fn is_failover(case: &CiCase) -> bool {
     matches!(case.subject, CiAssertionKind::Survives(_))
 }
 
-/// Lists the problems, each with its replay command.
-fn render_problems(ci_report: &CiReport) -> String {
+fn problems(ci_report: &CiReport) -> Document {
     let mut cases = ci_report
         .problems()
         .map(|(_, case)| case)
         .filter(|case| !is_failover(case));
-    let mut text: String = cases
+    let mut list: Document = cases
         .by_ref()
         .take(CiReport::MAX_EXPLAINED)
-        .map(render_problem)
+        .map(problem)
         .collect();
-    let more = cases.count() as u64;
-    if more > 0 {
-        text.push_str(&format!("\n… and {} more problems.\n", grouped(more)));
+    if let more @ 1.. = cases.count() as u64 {
+        list += paragraph(format!("… and {} more problems.", grouped(more)));
     }
-    text
+    list
 }
 
-/// Renders one item of the numbered list.
-fn render_problem(case: &CiCase) -> String {
+fn problem(case: &CiCase) -> Document {
     let seeds = case.seeds.as_deref().unwrap_or_default();
     // The name of such a case is the assertion, which would read as the result.
     let what = if case.subject == CiAssertionKind::Baseline {
@@ -79,81 +57,53 @@ fn render_problem(case: &CiCase) -> String {
     } else {
         format!("{}, {seeds}", case.name())
     };
-    let place = case.place.file_and_line();
-    let status = case.status.name();
-    let expected_and_found = paragraph(&case.expected_and_found());
-    let mut lines = match &case.explanation {
-        Some(explanation) => vec![
-            format!(
-                "**{}:** {}",
-                escape(&explanation.title),
-                prose(&explanation.why)
-            ),
-            escape(&format!("{status}: {what}, {place}")),
-            expected_and_found,
-        ],
-        None => vec![
-            format!("**{}:** {expected_and_found}", escape(&what)),
-            escape(&format!("{status}: {place}")),
-        ],
-    };
-    let mut replay = case.reproducer.as_ref().map(Reproducer::replay);
-    for (name, value) in &case.details {
-        if *name == CiCase::REPLAY {
-            replay = Some(value.clone());
-        } else {
-            lines.push(format!("{name}: {}", prose(value)));
-        }
-    }
 
-    let mut text = format!("\n1. {}\n", lines.join("<br>\n   "));
-    if let Some(replay) = replay {
-        let command = code_block(&[replay]);
-        let command = command.lines().map(|line| format!("   {line}\n"));
-        text.push_str(&format!("\n{}", command.collect::<String>()));
+    let mut problem = heading(format!("{}: {what}", case.status.name()));
+    problem += case
+        .explanation
+        .as_ref()
+        .map(|why| paragraph(why.headline()));
+    for (name, value) in case.facts() {
+        problem += match name {
+            CiCase::REPLAY => fact_with(name, command(value)),
+            _ => fact(name, value),
+        };
     }
-    text
+    problem
 }
 
-/// Returns a collapsed table of the skipped files and their reasons.
-fn skipped_files_table(ci_report: &CiReport) -> String {
-    let row = |case: &CiCase| vec![escape(&case.scenario), escape(&case.found)];
-    let rows: Vec<Vec<String>> = ci_report.skipped().map(row).collect();
-    if rows.is_empty() {
-        return String::new();
+/// Returns a folded table of the skipped files and their reasons.
+fn skipped_files(ci_report: &CiReport) -> Option<Document> {
+    let mut table = Table::new("Skipped files").texts(["file", "reason"]);
+    for case in ci_report.skipped() {
+        table.row([&case.scenario, &case.found]);
     }
-    format!(
-        "\n<details><summary>{} skipped</summary>\n\n{}\n</details>\n",
-        count(rows.len() as u64, "file"),
-        table(&["file", "reason"], &rows)
-    )
+    let files = count(table.rows.len() as u64, "file");
+    (!table.rows.is_empty()).then(|| Document::from(table).folded(format!("{files} skipped")))
 }
 
-/// Returns a collapsed table that counts each scenario's cases by status.
-fn render_totals(ci_report: &CiReport) -> String {
-    let scenarios = ci_report.by_scenario();
-    if scenarios.is_empty() {
-        return String::new();
-    }
+/// Returns a folded table that counts each scenario's cases by status.
+fn totals(ci_report: &CiReport) -> Option<Document> {
     // The last two columns appear only if they have something to count.
     let has = |status| ci_report.cases.iter().any(|case| case.status == status);
     let mut statuses = CiCaseStatus::VARIANTS.to_vec();
     let optional = [CiCaseStatus::NotJudged, CiCaseStatus::Skipped];
     statuses.retain(|status| !optional.contains(status) || has(*status));
-    let row = |(name, cases): &(&str, Vec<&CiCase>)| {
+
+    let names = statuses.iter().map(|status| status.name());
+    let mut table = Table::new("Results").text("scenario").numbers(names);
+    for (name, cases) in ci_report.by_scenario() {
         let with = |status| cases.iter().filter(|case| case.status == status).count();
         let counts = statuses.iter().map(|status| grouped(with(*status) as u64));
-        [escape(name)].into_iter().chain(counts).collect()
-    };
-    let rows: Vec<Vec<String>> = scenarios.iter().map(row).collect();
-    let names = statuses.iter().map(|status| status.name());
-    let head: Vec<_> = ["scenario"].into_iter().chain(names).collect();
-    format!(
-        "\n<details><summary>{} of {}</summary>\n\n{}\n</details>\n",
-        count(ci_report.cases.len() as u64, "result"),
-        count(scenarios.len() as u64, "scenario"),
-        table(&head, &rows)
-    )
+        table.row([name.to_owned()].into_iter().chain(counts));
+    }
+
+    let results = count(ci_report.cases.len() as u64, "result");
+    let summary = format!(
+        "{results} of {}",
+        count(table.rows.len() as u64, "scenario")
+    );
+    (!table.rows.is_empty()).then(|| Document::from(table).folded(summary))
 }
 
 /// Cuts `text` at a line boundary if it exceeds [`MAX_BYTES`].

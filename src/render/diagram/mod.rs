@@ -86,8 +86,6 @@ pub struct StoryDiagram {
     pub main: String,
     /// The start of the run, if `main` opens later.
     pub earlier: Option<String>,
-    /// The number of lifelines.
-    pub columns: usize,
 }
 
 /// The row limit of each diagram of a story. The timeline shows the rest.
@@ -114,7 +112,6 @@ pub fn story(
         client: client.map(|client| case.names().client(client)),
         main: render(start..diagram.rows.len()),
         earlier: (start > 0).then(|| render(0..start)),
-        columns: diagram.columns.len(),
     })
 }
 

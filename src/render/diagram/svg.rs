@@ -1,5 +1,7 @@
 //! Renderer of diagrams as self-contained SVG, which follows the reader's light or dark theme.
 
+use maud::{Markup, PreEscaped, html};
+use rebound_sim::scenario::escape;
 use rebound_view::diagram::{
     Arrow, ArrowOutcome, ArrowStyle, DiagramLifeline, DiagramRowContent, FoldedDiagramRows,
     HostStatus, Note, SequenceDiagram,
@@ -7,7 +9,6 @@ use rebound_view::diagram::{
 
 use super::layout::{arrow_label, delay, wrap_label};
 use super::omitted_rows_note;
-use crate::render::html::{Markup, markup};
 use crate::render::text::format::count;
 
 const STYLE: &str = include_str!("svg.css");
@@ -76,54 +77,54 @@ pub fn render(diagram: &SequenceDiagram) -> String {
     }
 
     layout.draw_column_headers(diagram, &mut svg);
-    layout.render_document(diagram, svg.0).into_text()
+    layout.render_document(diagram, svg.0).into_string()
 }
 
 /// SVG elements, one per line.
 #[derive(Default)]
 struct SvgWriter(Markup);
 
+/// Formats a coordinate with one decimal.
+fn pixels(value: f64) -> String {
+    format!("{value:.1}")
+}
+
 impl SvgWriter {
     fn add(&mut self, element: Markup) {
-        self.0.push(markup!("{}\n", element));
+        self.0.0 += &(element.into_string() + "\n");
     }
 
     fn text(&mut self, class: &str, x: f64, y: f64, text: &str) {
-        self.add(markup!(
-            r#"<text class="{}" x="{:.1}" y="{:.1}">{}</text>"#,
-            class,
-            x,
-            y,
-            text
-        ));
+        self.add(html! { text class=(class) x=(pixels(x)) y=(pixels(y)) { (escape(text)) } });
+    }
+
+    /// Adds a rectangle, given its left and top edges, its width and its height.
+    fn rect(&mut self, class: &str, bounds: [f64; 4], radius: Option<u8>) {
+        let [x, y, width, height] = bounds.map(pixels);
+        self.add(
+            html! { rect class=(class) x=(x) y=(y) width=(width) height=(height) rx=[radius] {} },
+        );
     }
 
     /// Paints the background behind a text that starts at `x`, `y`.
     fn clear(&mut self, x: f64, y: f64, text: &str) {
-        self.add(markup!(
-            r#"<rect class="page" x="{:.1}" y="{:.1}" width="{:.1}" height="16"/>"#,
-            x - 3.0,
-            y - 13.0,
-            text_width(text) + 6.0
-        ));
+        self.rect(
+            "page",
+            [x - 3.0, y - 13.0, text_width(text) + 6.0, 16.0],
+            None,
+        );
     }
 
-    fn draw_line(&mut self, class: &str, (x1, y1): (f64, f64), (x2, y2): (f64, f64)) {
-        self.add(markup!(
-            r#"<line class="{}" x1="{:.1}" y1="{:.1}" x2="{:.1}" y2="{:.1}"/>"#,
-            class,
-            x1,
-            y1,
-            x2,
-            y2
-        ));
+    fn draw_line(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
+        let [x1, y1, x2, y2] = [from.0, from.1, to.0, to.1].map(pixels);
+        self.add(html! { line class=(class) x1=(x1) y1=(y1) x2=(x2) y2=(y2) {} });
     }
 
     /// Wraps the elements that `render` adds in a group with a tooltip.
     fn group_with_tooltip(&mut self, text: &str, render: impl FnOnce(&mut SvgWriter)) {
-        self.add(markup!("<g><title>{}</title>", text.replace('`', "")));
-        render(self);
-        self.add(markup!("</g>"));
+        let mut group = SvgWriter::default();
+        render(&mut group);
+        self.add(html! { g { title { (escape(&text.replace('`', ""))) } "\n" (group.0) } });
     }
 }
 
@@ -213,21 +214,19 @@ impl SvgDiagramLayout {
             &mut captions,
         );
 
-        let height = y - 4.0;
-        markup!(
-            "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {0:.0} {1:.0}\" \
-             width=\"{0:.0}\" height=\"{1:.0}\" style=\"max-width:100%;height:auto\" \
-             role=\"img\" aria-labelledby=\"t d\">\n\
-             <title id=\"t\">{2}</title>\n<desc id=\"d\">{3}</desc>\n<style>\n{4}</style>\n\
-             <rect class=\"page\" width=\"{0:.0}\" height=\"{1:.0}\"/>\n{5}{6}</svg>\n",
-            self.width,
-            height,
-            diagram.title,
-            description(diagram),
-            Markup::fixed(STYLE),
-            svg,
-            captions.0
-        )
+        let [width, height] = [self.width, y - 4.0].map(|length| format!("{length:.0}"));
+        html! {
+            svg xmlns="http://www.w3.org/2000/svg" viewBox={ "0 0 " (width) " " (height) }
+                width=(width) height=(height) style="max-width:100%;height:auto"
+                role="img" aria-labelledby="t d" {
+                "\n" title id="t" { (escape(&diagram.title)) }
+                "\n" desc id="d" { (escape(&description(diagram))) }
+                "\n" style { "\n" (PreEscaped(STYLE)) }
+                "\n" rect.page width=(width) height=(height) {}
+                "\n" (svg) (captions.0)
+            }
+            "\n"
+        }
     }
 
     /// Draws the lifelines, thick or dashed according to each node's status.
@@ -258,12 +257,7 @@ impl SvgDiagramLayout {
             let half = text_width(&column.name) / 2.0 + 8.0;
             let x = at - half;
             let y = self.top - 44.0;
-            svg.add(markup!(
-                r#"<rect class="box" x="{:.1}" y="{:.1}" width="{:.1}" height="26" rx="4"/>"#,
-                x,
-                y,
-                half * 2.0
-            ));
+            svg.rect("box", [x, y, half * 2.0, 26.0], Some(4));
             svg.text("mid title", *at, self.top - 26.0, &column.name);
             let first = column.lives.first().and_then(|(_, life)| life.name());
             if let Some(role) = first {
@@ -326,16 +320,10 @@ impl SvgDiagramLayout {
         svg.draw_line(&format!("arrow c-{class}"), from, base);
 
         let side = 5.0;
-        svg.add(markup!(
-            r#"<path class="head c-{}" d="M{:.1} {:.1}L{:.1} {:.1}L{:.1} {:.1}Z"/>"#,
-            class,
-            tip.0,
-            tip.1,
-            base.0 - dy * side,
-            base.1 + dx * side,
-            base.0 + dy * side,
-            base.1 - dx * side
-        ));
+        let left = (base.0 - dy * side, base.1 + dx * side);
+        let right = (base.0 + dy * side, base.1 - dx * side);
+        let corners = [tip, left, right].map(|(x, y)| format!("{x:.1} {y:.1}"));
+        svg.add(html! { path class={ "head c-" (class) } d={ "M" (corners.join("L")) "Z" } {} });
     }
 
     /// Draws an arrow within one row. One that never arrives stops short, with a cross if lost.
@@ -418,12 +406,7 @@ impl SvgDiagramLayout {
             }
             if note.column.is_some() {
                 let y = top + LINE_HEIGHT - 9.0;
-                svg.add(markup!(
-                    r#"<circle class="dot n-{}" cx="{:.1}" cy="{:.1}" r="6"/>"#,
-                    class,
-                    at,
-                    y
-                ));
+                svg.add(html! { circle class={ "dot n-" (class) } cx=(pixels(at)) cy=(pixels(y)) r="6" {} });
             }
         });
     }
@@ -456,14 +439,11 @@ impl SvgDiagramLayout {
         let width = right - left;
         let height = LINE_HEIGHT * lines.len() as f64 + 4.0;
 
-        svg.add(markup!(
-            r#"<rect class="fold{}" x="{:.1}" y="{:.1}" width="{:.1}" height="{:.1}" rx="4"/>"#,
-            bounces,
-            left,
-            top + 4.0,
-            width,
-            height
-        ));
+        svg.rect(
+            &format!("fold{bounces}"),
+            [left, top + 4.0, width, height],
+            Some(4),
+        );
         for (place, line) in lines.iter().enumerate() {
             let y = top + LINE_HEIGHT * (place + 1) as f64;
             svg.text(&format!("mid t-fold{bounces}"), middle, y, line);

@@ -1,16 +1,16 @@
 //! A builder for inline SVG. Colours come from the page's CSS, by class.
 
+use maud::{Markup, PreEscaped, html};
+use rebound_sim::scenario::escape;
 use strum::IntoStaticStr;
-
-use super::{Markup, markup};
 
 /// An SVG image under construction. One unit is about one pixel.
 pub struct Svg {
     width: f64,
     height: f64,
-    marks: Markup,
-    /// Further attributes of the element, for scripts.
-    pub attributes: Markup,
+    marks: Vec<Markup>,
+    /// The `data-grid` attribute, by which a script locates cells.
+    pub grid: Option<String>,
 }
 
 /// The SVG `text-anchor`: the part of a text that lies at its position.
@@ -47,8 +47,8 @@ impl Svg {
         Svg {
             width,
             height,
-            marks: Markup::default(),
-            attributes: Markup::default(),
+            marks: Vec::new(),
+            grid: None,
         }
     }
 
@@ -58,45 +58,29 @@ impl Svg {
 
     /// Adds a rectangle, with a tooltip unless that is empty.
     pub fn rect(&mut self, class: &str, at: (f64, f64), size: (f64, f64), tooltip: &str) {
-        self.marks.push(markup!(
-            "<rect class=\"{}\" x=\"{}\" y=\"{}\" width=\"{}\" height=\"{}\">{}</rect>",
-            class,
-            coordinate(at.0),
-            coordinate(at.1),
-            coordinate(size.0),
-            coordinate(size.1),
-            title(tooltip)
-        ));
+        let [x, y, width, height] = [at.0, at.1, size.0, size.1].map(coordinate);
+        self.marks.push(html! {
+            rect class=(class) x=(x) y=(y) width=(width) height=(height) { (title(tooltip)) }
+        });
     }
 
     /// Adds a line.
     pub fn line(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
-        self.marks.push(markup!(
-            "<line class=\"{}\" x1=\"{}\" y1=\"{}\" x2=\"{}\" y2=\"{}\"/>",
-            class,
-            coordinate(from.0),
-            coordinate(from.1),
-            coordinate(to.0),
-            coordinate(to.1)
-        ));
+        let [x1, y1, x2, y2] = [from.0, from.1, to.0, to.1].map(coordinate);
+        self.marks
+            .push(html! { line class=(class) x1=(x1) y1=(y1) x2=(x2) y2=(y2) {} });
     }
 
     /// Adds a circle, with a tooltip unless that is empty.
     pub fn dot(&mut self, class: &str, at: (f64, f64), radius: f64, tooltip: &str) {
-        self.marks.push(markup!(
-            "<circle class=\"{}\" cx=\"{}\" cy=\"{}\" r=\"{}\">{}</circle>",
-            class,
-            coordinate(at.0),
-            coordinate(at.1),
-            coordinate(radius),
-            title(tooltip)
-        ));
+        let [x, y, radius] = [at.0, at.1, radius].map(coordinate);
+        self.marks
+            .push(html! { circle class=(class) cx=(x) cy=(y) r=(radius) { (title(tooltip)) } });
     }
 
     /// Adds a path from SVG path data.
     pub fn path(&mut self, class: &str, path: &str) {
-        self.marks
-            .push(markup!("<path class=\"{}\" d=\"{}\"/>", class, path));
+        self.marks.push(html! { path class=(class) d=(path) {} });
     }
 
     /// Adds a text that starts `at` a point.
@@ -107,46 +91,41 @@ impl Svg {
     /// Adds a text whose `anchor` lies `at` a point.
     pub fn anchored(&mut self, class: &str, at: (f64, f64), anchor: TextAnchor, text: &str) {
         let anchor: &str = anchor.into();
-        self.marks.push(markup!(
-            "<text class=\"{}\" x=\"{}\" y=\"{}\" text-anchor=\"{}\">{}</text>",
-            class,
-            coordinate(at.0),
-            coordinate(at.1),
-            anchor,
-            text
-        ));
+        let [x, y] = [at.0, at.1].map(coordinate);
+        self.marks.push(html! {
+            text class=(class) x=(x) y=(y) text-anchor=(anchor) { (escape(text)) }
+        });
     }
 
     /// Renders a file, which needs a style sheet and a background of its own.
-    pub fn render_file(mut self, name: &str, style: &'static str) -> String {
-        self.marks = markup!(
-            "<style>{}</style><rect class=\"paper\" width=\"100%\" height=\"100%\"/>{}",
-            Markup::fixed(style),
-            self.marks
-        );
-        let attributes = markup!(
-            " xmlns=\"http://www.w3.org/2000/svg\" class=\"chart\" width=\"{}\"",
-            coordinate(self.width)
-        );
-        self.render(name, &attributes).into_text()
+    pub fn render_file(&self, name: &str, style: &'static str) -> String {
+        let file = html! {
+            svg role="img" aria-label=(escape(name)) viewBox=(self.view_box())
+                xmlns="http://www.w3.org/2000/svg" class="chart" width=(coordinate(self.width)) {
+                style { (PreEscaped(style)) }
+                rect.paper width="100%" height="100%" {}
+                @for mark in &self.marks { (mark) }
+            }
+        };
+        file.into_string() + "\n"
     }
 
-    /// Renders the `<svg>` element with `name` as its accessible label and with extra `attributes`.
-    pub fn render(&self, name: &str, attributes: &Markup) -> Markup {
-        markup!(
-            "<svg role=\"img\" aria-label=\"{}\" viewBox=\"0 0 {} {}\"{}{}>{}</svg>\n",
-            name,
-            coordinate(self.width),
-            coordinate(self.height),
-            attributes,
-            self.attributes,
-            self.marks
-        )
+    /// Renders the `<svg>` element with `name` as its accessible label.
+    pub fn render(&self, name: &str, class: &str) -> Markup {
+        html! {
+            svg role="img" aria-label=(escape(name)) viewBox=(self.view_box()) class=(class) data-grid=[&self.grid] {
+                @for mark in &self.marks { (mark) }
+            }
+        }
+    }
+
+    fn view_box(&self) -> String {
+        format!("0 0 {} {}", coordinate(self.width), coordinate(self.height))
     }
 }
 
-fn title(tooltip: &str) -> Option<Markup> {
-    (!tooltip.is_empty()).then(|| markup!("<title>{}</title>", tooltip))
+fn title(tooltip: &str) -> Markup {
+    html! { @if !tooltip.is_empty() { title { (escape(tooltip)) } } }
 }
 
 /// Formats a coordinate with at most one decimal.

@@ -6,11 +6,17 @@ use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::{Plan, scenario_arguments, shell_word};
 use rebound_sim::valkey::Behaviour;
 
+use crate::render::document::{Document, next_command};
 use crate::render::text::format::{scenario_file, version_options};
 
 /// Returns the shell words for a report's scenario. `path` is empty in reports from older versions.
 pub fn scenario(path: &str, name: &str, overrides: &[String]) -> String {
     scenario_arguments(&scenario_file(path, name), overrides)
+}
+
+/// Returns `rebound COMMAND` for a seed of a sweep.
+pub fn for_seed_of(command: &str, report: &SweepReport, seed: &str) -> String {
+    for_seed(command, &scenario_of(report), seed, &report.version)
 }
 
 /// Returns the shell words for a sweep's scenario.
@@ -52,14 +58,35 @@ pub fn to_keep(case: &RunSpec, report: &RunReport) -> Option<String> {
 
 /// Returns the command that searches the delays of a seed, with its heading. Returns nothing unless
 /// the program starts its own servers.
-pub fn to_find_delays(plan: &Plan, seed: u64, version: &Behaviour) -> String {
+pub fn to_find_delays(plan: &Plan, seed: u64, version: &Behaviour) -> Document {
     if !plan.is_self_contained() {
-        return String::new();
+        return Document::default();
     }
 
     let scenario = plan.arguments();
     let options = version.options();
-    format!(
-        "To find the delay that the failure needs:\nrebound cause {scenario} --seed {seed} {options}\n"
-    )
+    let line = format!("rebound cause {scenario} --seed {seed} {options}");
+    next_command("To find the delay that the failure needs:", line)
+}
+
+/// Suggests the command to run after a run, which `replay` repeats.
+pub fn after_run(case: &RunSpec, report: &RunReport, replay: &str) -> Option<Document> {
+    let events = next_command("To see the events:", replay);
+    match report.verdict {
+        // A schedule or a session fixes the run, and only `replay` can follow it.
+        Verdict::Clean if case.schedule.is_some() || case.plan.session().is_some() => None,
+        Verdict::Clean => {
+            let scenario = case.plan.arguments();
+            let sweep = format!(
+                "rebound sweep {scenario} --seeds 0..100 {}",
+                case.version.options()
+            );
+            Some(next_command("To try other timings:", sweep))
+        }
+        Verdict::Inconclusive if report.stopped.is_some() => None,
+        Verdict::Flagged if case.schedule.is_none() => {
+            Some(to_find_delays(&case.plan, case.seed, case.version) + events)
+        }
+        Verdict::Flagged | Verdict::Inconclusive => Some(events),
+    }
 }

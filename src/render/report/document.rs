@@ -9,6 +9,7 @@ use rebound_sim::results::{MODEL, RunReport, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
 
 use super::run::{RunPageData, SideBySideRuns};
+use crate::render::text::keep_advice::KeepAdvice;
 
 /// A result that can be rendered as a page.
 pub enum ReportDocument {
@@ -17,7 +18,7 @@ pub enum ReportDocument {
     SideBySide(Box<SideBySideRuns>),
     Sweep(Box<SweepReport>, Option<Box<FindingFix>>),
     Compare(Box<CompareReport>),
-    Check(Box<CheckReport>),
+    Check(Box<CheckReport>, Vec<Option<KeepAdvice>>),
     Audit(Box<AuditReport>),
     Test(Box<TestReport>),
 }
@@ -38,7 +39,7 @@ impl ReportDocument {
             ReportDocument::SideBySide(_) => MODEL,
             ReportDocument::Sweep(report, ..) => &report.model,
             ReportDocument::Compare(comparison) => &comparison.model,
-            ReportDocument::Check(report) => &report.model,
+            ReportDocument::Check(report, _) => &report.model,
             ReportDocument::Test(report) => &report.model,
             ReportDocument::Audit(report) => &report.model,
         }
@@ -49,7 +50,7 @@ impl ReportDocument {
             ReportDocument::Run(_) | ReportDocument::SideBySide(_) => ReportPageKind::Run,
             ReportDocument::Sweep(..) => ReportPageKind::Sweep,
             ReportDocument::Compare(_) => ReportPageKind::Compare,
-            ReportDocument::Check(_) => ReportPageKind::Check,
+            ReportDocument::Check(..) => ReportPageKind::Check,
             ReportDocument::Test(_) => ReportPageKind::Test,
             ReportDocument::Audit(_) => ReportPageKind::Audit,
         }

@@ -9,12 +9,9 @@ use rebound_sim::results::{SweepReport, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::document::ReportDocument;
-use super::{check, sweep};
-use crate::output::sanitize;
-use crate::render::html::markup;
-use crate::render::text::audit;
 use crate::render::text::comparison::variants::best;
 use crate::render::text::format::{count, found_by, grouped};
+use crate::render::text::{audit, check, sweep};
 
 /// The name of the `<meta>` element.
 const META_NAME: &str = "rebound-page";
@@ -69,7 +66,7 @@ impl ReportIndexColumns {
                 versions: vec![report.version.clone()],
             },
             ReportDocument::Compare(comparison) => of_comparison(kind, comparison),
-            ReportDocument::Check(report) => of_check(kind, report),
+            ReportDocument::Check(report, _) => of_check(kind, report),
             ReportDocument::Test(report) => ReportIndexColumns {
                 kind,
                 verdict: Some(report.verdict),
@@ -91,16 +88,8 @@ impl ReportIndexColumns {
         }
     }
 
-    /// Returns `page` with the metadata inserted.
-    pub fn insert_into(&self, page: &str) -> String {
-        let json = serde_json::to_string(self).expect("names and numbers are JSON");
-        let element = markup!(
-            "<meta name=\"{}\" content=\"{}\">\n",
-            META_NAME,
-            &*sanitize::json(&json)
-        );
-        // No user text precedes the title, so the first match is the real tag.
-        page.replacen("<title>", &format!("{}<title>", element.into_text()), 1)
+    pub fn to_json(&self) -> String {
+        serde_json::to_string(self).expect("names and numbers are JSON")
     }
 
     /// Extracts the metadata from the start of a page.
@@ -178,7 +167,7 @@ fn of_check(kind: String, report: &CheckReport) -> ReportIndexColumns {
     ReportIndexColumns {
         kind,
         verdict: Some(check::verdict(report).0),
-        result: check::check_heading(report),
+        result: check::totals(report),
         seeds: String::new(),
         versions: versions.into_iter().cloned().collect(),
     }
@@ -225,14 +214,12 @@ mod tests {
             seeds: "1".to_owned(),
             versions: vec!["8.0.1 but <that>".to_owned()],
         };
-        let page = markup!(
-            "<meta name=\"generator\" content=\"rebound 9\">\n<title>{}</title><title>",
-            "a & b &lt; \"c\""
-        );
-        let page = about.insert_into(&page.into_text());
+        let mut page = crate::render::html::page("a & b &lt; \"c\"", Default::default());
+        page.metadata = Some(about.to_json());
+        let page = page.render();
         assert_eq!(ReportIndexColumns::read(&page), Some(about));
         assert_eq!(title(&page).as_deref(), Some("a & b &lt; \"c\""));
-        assert!(!page.contains("<script>"), "{page}");
+        assert!(!page.contains("<script>&"), "{page}");
         assert_eq!(title("<title>Somebody else's</title>"), None);
     }
 }

@@ -1,32 +1,28 @@
 //! Self-contained HTML pages for a run, a sweep, a comparison, a check or an audit, and their index.
 
-pub mod assets;
-mod audit;
-mod audit_diagram;
-mod baseline;
 pub mod benchmark;
 mod check;
 pub mod command_line;
-mod commands_over_time;
-mod compare;
+pub mod compare;
 mod document;
-mod fix;
 pub mod index;
 pub mod metadata;
-pub mod on_request;
 pub mod run;
-mod suite;
+pub mod suite;
 mod sweep;
 pub mod trial;
 
 use rebound_batch::baseline::FindingWithStatus;
 use rebound_batch::verify::RunSpec;
+use rebound_sim::results::SweepReport;
 use rebound_view::TimeWindow;
 
 use crate::exit::Failure;
-use crate::render::html;
+use crate::output::ReportView;
+use crate::render::document::{Document, paragraph, title};
+use crate::render::html::{self, HtmlPage};
 use crate::render::text::format::model_notice;
-pub use check::check_heading;
+use crate::render::text::{self, audit_document};
 pub use document::{ReportDocument, ReportPageKind};
 use metadata::ReportIndexColumns;
 pub use sweep::SweepWithFix;
@@ -46,18 +42,42 @@ pub fn of_run(case: &RunSpec) -> Result<ReportDocument, Failure> {
 /// Renders `document` as HTML. `followed` has the status of its findings relative to earlier
 /// reports.
 pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String {
+    let view = ReportView::PAGE;
     let page = match document {
         ReportDocument::Run(report) => run::page(report, followed),
         ReportDocument::SideBySide(runs) => run::side_by_side_page(runs),
-        ReportDocument::Sweep(report, fix) => sweep::page(report, fix.as_deref(), followed),
-        ReportDocument::Compare(report) => compare::page(report),
-        ReportDocument::Test(report) => suite::page(report),
-        ReportDocument::Audit(report) => audit::page(report),
-        ReportDocument::Check(report) => check::page(report),
+        ReportDocument::Sweep(report, fix) => sweep::stored_page(report, fix.as_deref(), followed),
+        ReportDocument::Compare(report) => {
+            html::page(compare::title(report), compare::document(view, report, &[]))
+        }
+        ReportDocument::Test(report) => {
+            let body = title(text::suite::verdict_line(report)) + suite::body(view, report);
+            html::page("Failover test", body)
+        }
+        ReportDocument::Audit(report) => html::page(
+            format!("Audit of {}", report.server),
+            audit_document::document(view, report),
+        ),
+        ReportDocument::Check(report, advice) => check::page(report, advice),
     };
-    let page = match model_notice(document.model()) {
-        Some(notice) => html::with_notice(&page, &format!("This result {notice}.")),
-        None => page,
-    };
-    ReportIndexColumns::of(document).insert_into(&page)
+    finish(document, page)
+}
+
+/// Renders the page of a sweep, with the `causes` and the `figures` that the terminal prints.
+pub fn sweep_page(report: &SweepReport, causes: Document, figures: Document) -> String {
+    let page = sweep::page(report, causes, figures);
+    finish(&ReportDocument::Sweep(Box::new(report.clone()), None), page)
+}
+
+/// Renders the `page` of `document`, with the metadata for an index.
+pub fn finish(document: &ReportDocument, mut page: HtmlPage) -> String {
+    page.body = model_note(document.model()) + page.body;
+    page.metadata = Some(ReportIndexColumns::of(document).to_json());
+    page.render()
+}
+
+/// Returns the note on a result of another model version.
+pub fn model_note(model: &str) -> Document {
+    let note = model_notice(model).map(|notice| paragraph(format!("This result {notice}.")));
+    Document::from(note).classed("note")
 }

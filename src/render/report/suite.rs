@@ -1,43 +1,35 @@
-//! The HTML page of `rebound test`.
+//! The document of `rebound test` below its title, for a page and for a summary.
 
 use rebound_batch::program_test::{FailoverResult, TestReport};
 
-use super::{assets, trial};
-use crate::render::html::{self, Markup, markup};
+use super::trial;
+use crate::output::ReportView;
+use crate::render::document::{Document, heading, list, paragraph, paragraphs};
+use crate::render::text::recipe;
 use crate::render::text::suite::{self, ExplanationDetail};
 
-const TITLE: &str = "Failover test";
+pub fn body(view: ReportView, report: &TestReport) -> Document {
+    let mut body = paragraphs(suite::worst_harm(report)).classed("answer");
+    body += paragraphs(suite::harm_changes(report).chain(suite::bounce_cause(report)));
 
-fn details(result: &FailoverResult) -> Markup {
-    markup!(
-        "<p>{}</p>\n{}",
-        result.description,
-        trial::chart(result.decisive_run.as_ref())
-    )
+    let has_several = report.programs.len() > 1;
+    if has_several {
+        body += suite::table_of_programs(report);
+    }
+    for program in &report.programs {
+        let table = suite::program_table(report, program, ExplanationDetail::Full);
+        body += has_several.then(|| heading(&program.name));
+        body += trial::table(view, &table, |index| details(&program.failovers[index]));
+    }
+
+    let notes = suite::legend(report, ExplanationDetail::Full).chain(suite::notes(report));
+    body + recipe::sections(report.recipes()) + list(notes).below(heading("Notes"))
 }
 
-pub fn page(report: &TestReport) -> String {
-    let tables = report.programs.iter().map(|program| {
-        let name = (report.programs.len() > 1).then(|| markup!("<h2>{}</h2>\n", program.name));
-        markup!(
-            "{}{}",
-            name,
-            trial::table(
-                &suite::program_table(report, program, ExplanationDetail::Full),
-                program.failovers.iter().map(details)
-            )
-        )
-    });
-    let notes: Vec<_> = suite::legend(report, ExplanationDetail::Full)
-        .chain([suite::notes(report).join(" ")])
-        .collect();
-    let parts = [
-        html::heading(TITLE, &markup!("{}", suite::title(report))),
-        trial::verdict(Some(suite::tone(report)), &suite::headline(report)),
-        trial::paragraphs(suite::worst_harm(report)),
-        tables.collect(),
-        trial::recipes(report.recipes()),
-        trial::section("Notes", &notes),
-    ];
-    assets::page(TITLE, parts, None)
+fn details(result: &FailoverResult) -> Document {
+    let sources = "The row has the worst figures of all its runs, including any longer run that followed \
+                   an outage further. Each explanation is of the run that its command replays, and \
+                   the chart is of the run that decided the result.";
+    let chart = trial::chart(result.decisive_run.as_ref());
+    paragraph(&result.description) + chart.below(paragraph(sources).classed("note"))
 }

@@ -6,8 +6,9 @@ use rebound_batch::row_changes::FailureChange;
 use rebound_sim::scenario::escape;
 use rebound_trial::growth::{HarmChangeStatus, RowHarmChange};
 
-use super::format::{count, grouped, labelled, wrap};
+use super::format::{count, grouped};
 use super::summary::findings::signature_text;
+use crate::render::document::{Document, heading, labelled, wide_paragraph};
 
 /// Describes the number of runs that have the finding or, if it is resolved, had it.
 pub fn frequency(finding: &FindingWithStatus) -> String {
@@ -39,21 +40,17 @@ pub fn line(finding: &FindingWithStatus) -> String {
     ))
 }
 
-/// Returns the section for a terminal, which is empty without earlier reports.
-pub fn text(followed: &[FindingWithStatus], remarks: &[String]) -> String {
-    if followed.is_empty() && remarks.is_empty() {
-        return String::new();
-    }
-    let mut text = "\n  since the last report\n".to_owned();
+/// Returns the section, which is empty without earlier reports.
+pub fn section(followed: &[FindingWithStatus], remarks: &[String]) -> Document {
+    let mut section = Document::default();
     for finding in followed {
-        text += &labelled(
-            &format!("    {}", finding.course.name()),
-            15,
-            &line(finding),
-        );
+        let label = format!("  {}", finding.course.name());
+        section += labelled(label, 13, wide_paragraph(line(finding)));
     }
-    text.extend(remarks.iter().map(|remark| wrap(remark, "    ")));
-    text
+    for remark in remarks {
+        section += wide_paragraph(remark).indented(2);
+    }
+    section.below(heading("since the last report")).indented(2)
 }
 
 /// Returns a phrase such as "new: lost-write" for each change of a row.

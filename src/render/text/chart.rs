@@ -5,8 +5,9 @@ use rebound_sim::results::Owner;
 use rebound_sim::scenario::escape;
 use rebound_view::chart::{ChartBand, ChartBandKind, ChartSeries, RunChart};
 
-use super::format::{BARS, VALUE_COLUMN, count, rate, row, short_span};
+use super::format::{BARS, count, rate, row, short_span};
 use super::width;
+use crate::render::document::VALUE_COLUMN;
 
 /// The columns right of the plots, for a note such as `max 12.3k`.
 const NOTE_COLUMNS: usize = 14;
@@ -30,7 +31,7 @@ pub fn rows(chart: &RunChart, max_nodes: usize, has_series: bool) -> String {
 
     // Each column merges as many bins as are needed for the run to fit the width.
     let bins = (chart.end_ns / chart.bin_ns) as usize + 1;
-    let merged = bins.div_ceil(width::text().min(80) - VALUE_COLUMN - NOTE_COLUMNS);
+    let merged = bins.div_ceil(width::narrow() - VALUE_COLUMN - NOTE_COLUMNS);
     let columns = bins.div_ceil(merged);
     let lane = |bands: &[ChartBand]| draw_bands(bands, columns, chart.bin_ns * merged as u64);
 

@@ -12,6 +12,7 @@ use textwrap::core::display_width;
 use super::format::{count, grouped, short_span, wrap_to};
 use super::summary::short_time;
 use super::width;
+use crate::render::document::{self, Document};
 
 /// A shorter wait for a reply is not worth a mention.
 const NOTABLE_WAIT: Duration = Duration::millis(100);
@@ -48,9 +49,8 @@ pub fn lines(exchange: &WireExchange, columns: usize) -> Vec<String> {
 }
 
 /// Returns the [`lines`] for 80 columns or a narrower terminal, indented below a finding.
-pub fn indented(exchange: &WireExchange) -> String {
-    let lines = lines(exchange, width::text().min(80) - 4);
-    lines.iter().map(|line| format!("    {line}\n")).collect()
+pub fn quotation(exchange: &WireExchange) -> Document {
+    document::lines(lines(exchange, width::narrow() - 4).join("\n")).indented(4)
 }
 
 /// Returns the parts of an entry between which a line may break.
@@ -139,8 +139,8 @@ fn describe_recovery(recovery: &ServerRecovery) -> String {
         RecoveryKind::Restarted => "restarts",
     };
     let contact = match recovery.contacted_at_ns {
-        Some(at) => format!("next contacts it at {}", short_time(at)),
-        None => "never dials or asks it after that".to_owned(),
+        Some(at) => format!("next reaches it at {}", short_time(at)),
+        None => "never reaches it after that".to_owned(),
     };
     let server = QuotedName(&recovery.server);
     format!(

@@ -4,7 +4,8 @@ use rebound_sim::scenario::programs::{FailedChild, ProgramExecution, ProgramRepo
 use rebound_sim::scenario::{escape, truncate};
 
 use super::format::{count, grouped};
-use super::summary::{paragraph, short_time};
+use super::summary::short_time;
+use crate::render::document::{self, Document, gap, line, paragraphs};
 
 /// The limits for each execution without `--verbose`.
 const BRIEF_CHILDREN: usize = 2;
@@ -63,40 +64,34 @@ pub fn describe_children(name: &str, execution: &ProgramExecution, most: usize) 
 }
 
 /// Returns the paragraphs about failed children, after a blank line.
-pub fn failed_children(name: &str, execution: &ProgramExecution, verbose: bool) -> String {
-    let sentences = describe_children(
-        name,
-        execution,
-        if verbose { usize::MAX } else { BRIEF_CHILDREN },
-    );
-    let gap = (!sentences.is_empty()).then(|| "\n".to_owned());
-    gap.into_iter()
-        .chain(sentences.iter().map(|sentence| paragraph(sentence, "")))
-        .collect()
+pub fn failed_children(name: &str, execution: &ProgramExecution, verbose: bool) -> Document {
+    let most = if verbose { usize::MAX } else { BRIEF_CHILDREN };
+    paragraphs(describe_children(name, execution, most)).below(gap())
 }
 
 /// Returns the end of the output under a heading, or nothing if there was no output.
-pub fn output_tail(name: &str, execution: &ProgramExecution, verbose: bool) -> String {
+pub fn output_tail(name: &str, execution: &ProgramExecution, verbose: bool) -> Document {
     let (most, chars) = if verbose {
         (usize::MAX, usize::MAX)
     } else {
         (BRIEF_LINES, BRIEF_LINE_CHARS)
     };
     let lines = &execution.output_tail[execution.output_tail.len().saturating_sub(most)..];
-    let mut text = match lines.len() as u64 {
-        0 => return String::new(),
-        shown if shown == execution.output_lines => format!("\nOutput of {name}:\n"),
+    let heading = match lines.len() as u64 {
+        shown if shown == execution.output_lines => format!("Output of {name}:"),
         shown => format!(
-            "\nOutput of {name}, the last {shown} of {}:\n",
+            "Output of {name}, the last {shown} of {}:",
             count(execution.output_lines, "line")
         ),
     };
-    for line in lines {
-        // The bar keeps a CI system from taking the line for a command.
-        text += &format!(
-            "  | {}\n",
-            truncate(&escape(&line.replace('\t', "    ")), chars)
-        );
-    }
-    text
+    quote_output(lines, chars)
+        .indented(2)
+        .below(gap() + line(heading))
+}
+
+/// Quotes at most `chars` of each line. A bar keeps a CI system from taking one for a command.
+pub fn quote_output(lines: &[String], chars: usize) -> Document {
+    let quote = |line: &String| truncate(&escape(&line.replace('\t', "    ")), chars);
+    let quoted = lines.iter().map(|line| format!("| {}\n", quote(line)));
+    document::lines(quoted.collect::<String>())
 }

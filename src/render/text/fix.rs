@@ -6,14 +6,14 @@ use rebound_advice::report::{FindingFix, FixStatus, SuggestedScenarioChange};
 use rebound_advice::steps::Runbook;
 
 use super::recipe;
-use super::summary::paragraph;
-use crate::output::{Output, Style};
+use crate::output::ReportView;
+use crate::render::document::{self, Document, RichText, gap, labelled, lines, paragraph};
 
-/// The indentation of the lines that follow the label `fix`.
-const INDENT: &str = "     ";
+/// The column of the text that follows the label `fix`.
+const COLUMN: usize = 5;
 
 /// Returns the change, its evidence and its price, as one paragraph each.
-pub fn paragraphs(fix: &FindingFix) -> Vec<String> {
+fn paragraphs(fix: &FindingFix) -> Vec<String> {
     let Some(change) = fix.offered_change() else {
         // The outcome of a trade-off would describe a change that the report does not name.
         let absence = fix.caveat.as_ref().unwrap_or(&fix.outcome);
@@ -39,7 +39,7 @@ pub fn paragraphs(fix: &FindingFix) -> Vec<String> {
 }
 
 /// Returns the words that introduce the command of a fix, and that command.
-pub fn command(fix: &FindingFix) -> Option<(&'static str, &str)> {
+fn command(fix: &FindingFix) -> Option<(&'static str, &str)> {
     let fix = fix.actionable();
     let heading = match &fix.change {
         None => "To search further for a fix:",
@@ -54,41 +54,46 @@ pub fn command(fix: &FindingFix) -> Option<(&'static str, &str)> {
 }
 
 /// Returns the entry of a fix in a report's list of next commands, or nothing if it has no command.
-pub fn next_command(fix: Option<&FindingFix>) -> String {
-    match fix.and_then(command) {
-        Some((heading, command)) => format!("{heading}\n{command}\n"),
-        None => String::new(),
-    }
+pub fn next_command(fix: Option<&FindingFix>) -> Document {
+    let entry = fix.and_then(command);
+    entry
+        .map(|(words, line)| document::next_command(words, line))
+        .into()
 }
 
-/// Returns the fix for a terminal, after a blank line. Only `--verbose` has its instructions.
-pub fn text(out: &Output, fix: &FindingFix) -> String {
-    let mut body: String = paragraphs(fix)
-        .iter()
-        .map(|text| paragraph(text, INDENT))
-        .collect();
+/// Returns the fix after a blank line. A terminal prints its instructions only with `--verbose`.
+pub fn section(view: ReportView, fix: &FindingFix) -> Document {
+    let mut body = document::paragraphs(paragraphs(fix));
+    let mut recipes = Document::default();
 
     if let Some(change) = fix.actionable().offered_change() {
-        if out.verbose() {
-            body += &instructions(change);
-            body += &recipe::text(out, &change.recipes);
-        } else if !change.recipes.is_empty() || !steps(change).is_empty() {
-            body += &paragraph("Follow the instructions that --verbose prints.", INDENT);
+        let mut instructions = document::paragraphs(steps(change));
+        instructions += file_edits(change)
+            .into_iter()
+            .map(instruction)
+            .collect::<Document>();
+        recipes = recipe::sections(&change.recipes);
+
+        if !view.is_verbose {
+            let has_steps = !change.recipes.is_empty() || !steps(change).is_empty();
+            let hint =
+                has_steps.then(|| paragraph("Follow the instructions that --verbose prints."));
+            let folded =
+                (instructions + std::mem::take(&mut recipes)).folded("Instructions to follow");
+            instructions = folded.or_in_terminal(hint.into());
         }
+        body += instructions;
     }
-    format!("\n{}  {}", out.paint(Style::Bold, "fix"), body.trim_start())
+    gap() + labelled(RichText::bold("fix"), COLUMN, body) + recipes
 }
 
-fn instructions(change: &SuggestedScenarioChange) -> String {
-    let mut text = String::new();
-    for step in steps(change) {
-        text += &paragraph(&step, INDENT);
-    }
-    for (sentence, lines) in file_edits(change) {
-        text += &paragraph(&sentence, INDENT);
-        text.extend(lines.iter().map(|line| format!("{INDENT}  {line}\n")));
-    }
-    text
+/// Returns a sentence, and below it the lines to copy.
+pub fn instruction((sentence, copied): (String, Vec<String>)) -> Document {
+    let copied = match &copied[..] {
+        [only] => document::command(only),
+        several => lines(several.join("\n")),
+    };
+    paragraph(sentence) + copied.indented(2)
 }
 
 /// Returns the preconditions and the steps that make a change to running servers, as sentences.

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use rebound_batch::explain::RunExplanation;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
@@ -19,7 +19,8 @@ use rebound_view::{ClientStateReport, StoryLine};
 use textwrap::core::display_width;
 
 use super::table::TextAlign::{Left, Right};
-use crate::output::{Output, Style};
+use crate::output::{Output, ReportView, Style};
+use crate::render::document::{Document, VALUE_COLUMN, fact, fact_with, line, lines};
 use crate::render::text::width;
 
 pub use rebound_view::{count, grouped, short_span};
@@ -80,21 +81,8 @@ pub fn rate(per_second: f64) -> String {
 
 /// Returns the verdict's name in its colour.
 pub fn verdict(out: &Output, verdict: Verdict) -> String {
-    in_verdict_colour(out, verdict, verdict.name())
+    out.paint(Style::of_verdict(verdict), verdict.name())
 }
-
-/// Returns `text` in the colour of `verdict`.
-pub fn in_verdict_colour(out: &Output, verdict: Verdict, text: &str) -> String {
-    let style = match verdict {
-        Verdict::Clean => Style::Good,
-        Verdict::Flagged => Style::Bad,
-        Verdict::Inconclusive => Style::Warning,
-    };
-    out.paint(style, text)
-}
-
-/// The column at which the values of a summary start.
-pub(super) const VALUE_COLUMN: usize = 15;
 
 pub(super) const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
@@ -115,20 +103,21 @@ pub fn labelled(label: &str, column: usize, value: &str) -> String {
 }
 
 /// Returns the rows of a run's or a sweep's figures. Rows of zeros need `all`.
-pub fn figure_rows(all: bool, figures: &RunOrSweepMetrics<'_>) -> String {
+pub fn figure_rows(all: bool, figures: &RunOrSweepMetrics<'_>) -> Document {
     let mut rows = figures.rows().to_vec();
     let full = figures.resyncs.values().map(ResyncCounts::full).sum();
     rows.push(("resyncs", full, resyncs(figures.resyncs)));
-    let mut text = String::new();
+
+    let mut document = Document::default();
     for (label, amount, value) in rows {
         if all || amount > 0 {
-            text.push_str(&wrapped_row(label, &value));
+            document += fact(label, value);
         }
         if all && label == "redirects" {
-            text.push_str(&row("per command", &histogram(figures.hops)));
+            document += fact_with("per command", line(histogram(figures.hops)));
         }
     }
-    text
+    document
 }
 
 /// Returns the count of one cause in a run or a sweep, if it occurred.
@@ -272,11 +261,6 @@ impl<'a> RunOrSweepMetrics<'a> {
         }
     }
 
-    /// Returns the labelled figures of a CI summary.
-    pub fn named(&self) -> Vec<(&'static str, String)> {
-        self.rows().map(|(label, _, value)| (label, value)).to_vec()
-    }
-
     /// Returns the label, amount and text of each figure. Brief output omits an amount of zero.
     fn rows(&self) -> [(&'static str, u64, String); 5] {
         let wrong_writes = self.writes.lost + self.writes_at_risk + self.writes.duplicated;
@@ -303,12 +287,10 @@ impl<'a> RunOrSweepMetrics<'a> {
     }
 }
 
-/// Returns the row that names rules not validated against a real server. It is empty if there are
-/// none.
-pub fn unvalidated_row(not_compared: Option<&str>) -> String {
-    not_compared.map_or(String::new(), |what| {
-        wrapped_row("from source", &unvalidated(what))
-    })
+/// Returns the row that names rules not validated against a real server, if there are any.
+pub fn unvalidated_row(not_compared: Option<&str>) -> Document {
+    let row = not_compared.map(|what| fact("from source", unvalidated(what)));
+    row.into()
 }
 
 /// Returns the text of [`unvalidated_row`].
@@ -531,15 +513,6 @@ pub fn instant(at_ns: u64) -> String {
     rebound_engine::Time(at_ns).to_string()
 }
 
-/// Returns the text before, in and after the first pair of backticks. A backtick after a space
-/// closes nothing, so a stray one in a program's output does not pair with that of a name.
-pub fn split_at_code(text: &str) -> Option<[&str; 3]> {
-    text.match_indices('`').find_map(|(start, _)| {
-        let (code, rest) = text[start + 1..].split_once('`')?;
-        (!code.is_empty() && !code.ends_with(' ')).then_some([&text[..start], code, rest])
-    })
-}
-
 /// Returns the paragraphs that follow a finding's own text: its origin, and the steps that it needs.
 pub fn finding_background(
     finding: &Finding,
@@ -559,11 +532,8 @@ pub fn finding_background(
         .collect()
 }
 
-/// The number of hops shown at the start and at the end of a long chain.
-const SHOWN_HOPS: (usize, usize) = (6, 3);
-
 /// Returns a table of a redirect chain, omitting the middle of a long one.
-pub fn chain(out: &Output, hops: &[RedirectChainHop]) -> String {
+pub fn chain(view: ReportView, hops: &[RedirectChainHop]) -> Document {
     let widest = |of: fn(&RedirectChainHop) -> &str| {
         hops.iter()
             .map(|hop| display_width(of(hop)))
@@ -574,7 +544,7 @@ pub fn chain(out: &Output, hops: &[RedirectChainHop]) -> String {
     let to_width = widest(|hop| &hop.what.to);
 
     let line = |hop: &RedirectChainHop| {
-        let mark = hop.what.bounce.then(|| out.paint(Style::Bad, "BOUNCE"));
+        let mark = hop.what.bounce.then(|| view.paint(Style::Bad, "BOUNCE"));
         let mark = Left.pad(&mark.unwrap_or_default(), "BOUNCE".len());
         let via = hop
             .what
@@ -597,9 +567,9 @@ pub fn chain(out: &Output, hops: &[RedirectChainHop]) -> String {
         }
     };
 
-    let (head, tail) = SHOWN_HOPS;
+    let (head, tail) = if view.is_terminal() { (6, 3) } else { (20, 20) };
     if hops.len() <= head + tail + 1 {
-        return hops.iter().map(line).collect();
+        return lines(hops.iter().map(line).collect::<String>());
     }
     let between = hops.len() - head - tail;
     let mut text: String = hops[..head].iter().map(line).collect();
@@ -609,7 +579,7 @@ pub fn chain(out: &Output, hops: &[RedirectChainHop]) -> String {
         Right.pad("…", 12)
     ));
     text.extend(hops[hops.len() - tail..].iter().map(line));
-    text
+    lines(text)
 }
 
 /// Returns the checks that can have findings on these real servers, or on the model.
@@ -625,16 +595,15 @@ pub fn judged_checks(
 }
 
 /// Returns the row that names the checks left out on real servers. It is empty for the model.
-pub fn not_judged_row(real: Option<&RealServersReport>) -> String {
-    real.map_or_else(String::new, |real| {
-        wrapped_row("not judged", &not_judged(real))
-    })
-}
-
-/// Names the checks that a run on real servers could not judge.
-pub fn not_judged(real: &RealServersReport) -> String {
+pub fn not_judged_row(real: Option<&RealServersReport>) -> Document {
+    let Some(real) = real else {
+        return Document::default();
+    };
     let names = real.not_judged.iter().map(|check| check.name()).join(", ");
-    format!("{names} (not visible from outside a real server)")
+    fact(
+        "not judged",
+        format!("{names} (not visible from outside a real server)"),
+    )
 }
 
 /// Returns the predicate of a sentence about a result of model version `model`, or `None` if that
@@ -741,6 +710,14 @@ pub fn scenario_file(path: &str, name: &str) -> String {
         "" => format!("{name}.json"),
         path => path.to_owned(),
     }
+}
+
+/// Returns the URL fragment for a time and client on the timeline.
+pub fn timeline_fragment(at_ns: u64, client: Option<&str>) -> String {
+    let client = client.map_or(String::new(), |client| {
+        format!("&client={}", utf8_percent_encode(client, URI_ESCAPED))
+    });
+    format!("#t={at_ns}ns{client}")
 }
 
 /// The characters that are percent-encoded in a URI.

@@ -3,9 +3,9 @@
 use itertools::Itertools;
 use rebound_sim::results::{ClientGroupReport, LatencyAndOutageReport, RunReport, SweepReport};
 
-use crate::render::text::format::{count, counts, grouped, short_span, wrapped_row};
-use crate::render::text::table::AlignedTable;
-use crate::render::text::table::TextAlign::{Left, Right};
+use crate::output::ReportView;
+use crate::render::document::{Document, Table, fact, gap, line, lines};
+use crate::render::text::format::{count, counts, grouped, short_span};
 use crate::render::text::width;
 
 /// Returns the groups of a run. Those of a stored run can count idle time, which its harm does not.
@@ -33,35 +33,36 @@ pub fn groups_of_sweep(report: &SweepReport) -> Vec<ClientGroupReport> {
 }
 
 /// Returns a table with rows for each group's reads and writes, omitting those without commands.
-pub fn table(groups: &[ClientGroupReport]) -> String {
-    let mut table = AlignedTable::new(2, [Left, Right, Right, Right, Right, Right, Right, Left]);
-    table.push(["", "commands", "p50", "p99", "p99.9", "max", "outage"]);
-    let mut is_empty = true;
+pub fn table(view: ReportView, groups: &[ClientGroupReport]) -> Document {
+    let heads = ["commands", "p50", "p99", "p99.9", "max", "outage"];
+    let mut table = Table::new("Latencies and longest outages")
+        .text("")
+        .numbers(heads)
+        .text("");
     for group in groups {
         for (kind, service) in [("reads", &group.reads), ("writes", &group.writes)] {
             if service.latency.count > 0 || service.clients_with_outage > 0 {
-                table.push(latency_row(group, kind, service));
-                is_empty = false;
+                table.row(latency_row(group, kind, service));
             }
         }
     }
-    if is_empty {
-        return String::new();
+    if table.rows.is_empty() {
+        return Document::default();
     }
+
     // On a narrow terminal, the outages get a table of their own.
-    let body = if table.width() <= width::text() {
-        table.render()
+    let aligned = table.aligned(view, 2);
+    let body = if aligned.width() <= width::text() {
+        aligned.render()
     } else {
-        table.render_columns(1..6) + &table.render_columns(6..8)
+        aligned.render_columns(1..6) + &aligned.render_columns(6..8)
     };
-    format!(
-        "\n  latencies and longest outages\n{body}{}",
-        describe_errors_by_group(groups)
-    )
+    let terminal = line("  latencies and longest outages") + lines(body);
+    gap() + Document::from(table).or_in_terminal(terminal) + describe_errors_by_group(groups)
 }
 
 /// Returns a row for each group of clients that had an outage.
-pub fn outages(groups: &[ClientGroupReport]) -> String {
+pub fn outages(groups: &[ClientGroupReport]) -> Document {
     rows_by_group("outages", groups, |group| {
         let kinds = [("writes", &group.writes), ("reads", &group.reads)];
         let kinds = kinds
@@ -80,12 +81,12 @@ fn rows_by_group(
     mut label: &str,
     groups: &[ClientGroupReport],
     value: impl Fn(&ClientGroupReport) -> Option<String>,
-) -> String {
+) -> Document {
     let texts = groups
         .iter()
         .filter_map(|group| Some(format!("{}: {}", group.group, value(group)?)));
     texts
-        .map(|text| wrapped_row(std::mem::take(&mut label), &text))
+        .map(|text| fact(std::mem::take(&mut label), text))
         .collect()
 }
 
@@ -119,7 +120,7 @@ fn latency_row(
 }
 
 /// Breaks the errors down by group, if there are several groups.
-fn describe_errors_by_group(groups: &[ClientGroupReport]) -> String {
+fn describe_errors_by_group(groups: &[ClientGroupReport]) -> Document {
     rows_by_group("errors of", groups, |group| {
         (groups.len() > 1 && !group.errors.is_empty()).then(|| counts(&group.errors))
     })

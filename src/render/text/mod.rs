@@ -1,9 +1,11 @@
 //! Plain-text formatting that the commands and the other renderers share.
 
 pub mod audit;
+pub mod audit_document;
 pub mod baseline;
 pub mod benchmark;
 pub mod chart;
+pub mod check;
 pub mod comparison;
 pub mod exchange;
 pub mod executions;
@@ -11,6 +13,7 @@ mod failed_run;
 mod failed_run_summary;
 pub mod fix;
 pub mod format;
+pub mod keep_advice;
 pub mod latency;
 mod new_output;
 pub mod on_request;
@@ -21,9 +24,11 @@ pub mod required_steps;
 pub mod retest;
 pub mod root_cause;
 pub mod row;
+pub mod run;
 pub mod suite;
 pub mod suite_terminal;
 pub mod summary;
+pub mod sweep;
 pub mod table;
 pub mod trial;
 pub mod width;

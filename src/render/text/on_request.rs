@@ -9,13 +9,15 @@ use rebound_sim::scenario::escape;
 use rebound_trial::judge::{ReasonKind, TrialResult};
 use rebound_trial::on_request::RequestResult;
 
-use super::format::wrap;
+use super::executions::quote_output;
 use super::row::{
     RowCause, RowExplanation, RowFact, RowReason, RowReasonKind, SharedExplanation, TrialRow,
 };
 use super::trial::{self, TrialTable};
 use super::{programs, recipe, suite};
-use crate::output::{Output, Style};
+use crate::output::ReportView;
+use crate::render::document::{Document, RichText, gap, line, next_command, title, wide_paragraph};
+use crate::render::report;
 
 /// Names the run, and counts the failovers that are not "ok" unless the run itself did worse.
 pub fn headline(report: &OnRequestReport) -> String {
@@ -150,34 +152,38 @@ pub fn replayed_result(report: &OnRequestReport) -> String {
         .collect()
 }
 
-pub fn text(out: &Output, report: &OnRequestReport) -> String {
-    let mut text = String::new();
-    if !out.quiet() {
-        // The bar keeps a CI system from taking a line for a command.
-        for line in &report.output {
-            text += &format!("| {}\n", escape(&line.replace('\t', "    ")));
-        }
+pub fn document(view: ReportView, report: &OnRequestReport) -> Document {
+    let mut output = Document::default();
+    if !view.is_quiet {
+        output = quote_output(&report.output, usize::MAX);
     }
-    text += &format!("{}\n\n", out.paint(Style::Bold, &headline(report)));
 
-    let mut table = table(report, out.verbose());
-    text += &table.text(out);
-    if out.quiet() {
+    let whole = title(RichText::bold(headline(report))) + body(view, report);
+    output.clone().only_in_terminal() + whole + output.folded("Output").not_in_terminal()
+}
+
+/// Returns the table, its explanations, the notes and the command.
+pub fn body(view: ReportView, report: &OnRequestReport) -> Document {
+    let mut table = table(report, view.is_verbose);
+    if view.is_quiet {
         for (row, failover) in table.rows.iter_mut().zip(&report.failovers) {
             if failover.result <= TrialResult::Harm {
                 row.explanations.clear();
             }
         }
     }
-    text += &SharedExplanation::text_of(&table.rows, out);
-    text += &recipe::text(out, &report.recipes);
 
-    text.push('\n');
-    for note in notes(report) {
-        text += &wrap(&note, "");
-    }
-    for warning in warnings(report) {
-        text += &format!("{warning}\n");
-    }
-    text + "To replay the run:\n" + &escape(&report.replay) + "\n"
+    let mut body = gap();
+    body += if view.is_terminal() {
+        table.document(view) + SharedExplanation::sections(view, &table.rows)
+    } else {
+        report::trial::table(view, &table, |_| Document::default())
+    };
+    body += recipe::sections(&report.recipes) + gap();
+    body += notes(report)
+        .into_iter()
+        .map(wide_paragraph)
+        .collect::<Document>();
+    body += warnings(report).into_iter().map(line).collect::<Document>();
+    body + next_command("To replay the run:", &report.replay)
 }

@@ -2,13 +2,13 @@
 
 use rebound_batch::own_versions::OwnVersions;
 
-use super::summary::paragraph;
+use crate::render::document::{Document, command, gap, line, paragraph};
 
-/// Returns the sentences, and then each command below its heading.
-pub fn text(own: &OwnVersions) -> String {
-    let mut text = paragraph(&own.describe(), "");
-    for (heading, command) in own.commands() {
-        text += &format!("{heading}\n  {command}\n");
+/// Returns the sentences after a blank line, and then each command below its heading.
+pub fn note(own: &OwnVersions) -> Document {
+    let mut note = gap() + paragraph(own.describe()).classed("caveat");
+    for (heading, text) in own.commands() {
+        note += line(heading) + command(text).indented(2);
     }
-    text
+    note
 }

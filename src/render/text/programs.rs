@@ -6,7 +6,7 @@ use rebound_sim::scenario::programs::{
     ALL_CLIENTS, NO_SCENARIO, ProgramReport, split_program_option,
 };
 
-use super::format::wrapped_row;
+use crate::render::document::{Document, fact};
 
 /// Names what ran, for the first line of a report.
 pub fn subject(scenario: &str, version: &str) -> String {
@@ -64,33 +64,32 @@ pub fn options(overrides: &[String]) -> Option<String> {
 }
 
 /// Returns a row for each program.
-pub fn rows(programs: &[ProgramReport]) -> String {
+pub fn rows(programs: &[ProgramReport]) -> Document {
     programs
         .iter()
-        .map(|program| wrapped_row("program", &describe(program)))
+        .map(|program| fact("program", describe(program)))
         .collect()
 }
 
 /// Returns a row with the calls and options that Rebound has only approximated, if there are any.
-pub fn approximations_row(programs: &[ProgramReport]) -> String {
+pub fn approximations_row(programs: &[ProgramReport]) -> Document {
     let names = programs
         .iter()
         .flat_map(|program| &program.approximated_calls)
         .unique()
         .join(", ");
     if names.is_empty() {
-        return names;
+        return Document::default();
     }
-    wrapped_row("approximate", &escape(&names))
+    fact("approximate", escape(&names))
 }
 
 /// Returns a row with the limit of this machine's processor, if it has one.
-pub fn processor_row(programs: &[ProgramReport]) -> String {
-    if programs.iter().any(ProgramReport::exposes_rdrand) {
-        wrapped_row("machine", ProgramReport::RDRAND_WARNING)
-    } else {
-        String::new()
-    }
+pub fn processor_row(programs: &[ProgramReport]) -> Document {
+    let is_limited = programs.iter().any(ProgramReport::exposes_rdrand);
+    is_limited
+        .then(|| fact("machine", ProgramReport::RDRAND_WARNING))
+        .into()
 }
 
 /// Returns a sentence for each limit of the simulation that a program has met.
@@ -121,6 +120,6 @@ mod tests {
             ..ProgramReport::default()
         }];
         assert_eq!(warnings(&programs), ["In the run of app: it spins."]);
-        assert!(processor_row(&programs).contains("RDRAND"));
+        assert!(processor_row(&programs).markdown().contains("RDRAND"));
     }
 }

@@ -4,7 +4,8 @@ use rebound_recipes::{PricedOption, RecipeExcerpt};
 use rebound_sim::scenario::escape;
 
 use super::format::wrap;
-use crate::output::{Output, Style};
+use crate::output::{ReportView, Style};
+use crate::render::document::{self, Document, RichText, gap, wide_paragraph};
 
 pub fn heading(recipe: &RecipeExcerpt) -> String {
     escape(&format!(
@@ -39,27 +40,19 @@ fn code_lines(code: &str) -> impl Iterator<Item = String> {
     code.lines().map(|line| escape(&line.replace('\t', "    ")))
 }
 
-/// Returns the recipes for a terminal. Their lines are not wrapped, so that they can be pasted.
-pub fn text<'a>(out: &Output, recipes: impl IntoIterator<Item = &'a RecipeExcerpt>) -> String {
-    let mut text = String::new();
-
-    for recipe in recipes {
-        text += &format!("\n{}\n", out.paint(Style::Bold, &heading(recipe)));
-        text.extend(notes(recipe).map(|note| wrap(&note, "")));
-
-        text.push('\n');
-        for line in lines(recipe) {
-            text += format!("    {line}").trim_end();
-            text.push('\n');
-        }
-    }
-
-    text
+/// Returns a section for each recipe. Its lines are not wrapped, so that they can be pasted.
+pub fn sections<'a>(recipes: impl IntoIterator<Item = &'a RecipeExcerpt>) -> Document {
+    let section = |recipe: &RecipeExcerpt| {
+        let notes: Document = notes(recipe).map(wide_paragraph).collect();
+        let code = document::lines(lines(recipe).join("\n")).indented(4);
+        document::heading(RichText::bold(heading(recipe))) + notes + gap() + code
+    };
+    recipes.into_iter().map(section).collect()
 }
 
 /// Returns the forms of a recipe for one screen, the longest first: each option below its price, the
 /// options that the program lacks, and only the heading. A program that has them all gets none.
-pub fn brief_forms(out: &Output, recipe: &RecipeExcerpt) -> Vec<String> {
+pub fn brief_forms(view: ReportView, recipe: &RecipeExcerpt) -> Vec<String> {
     let mut lacking = recipe
         .options
         .iter()
@@ -69,7 +62,7 @@ pub fn brief_forms(out: &Output, recipe: &RecipeExcerpt) -> Vec<String> {
         return vec![String::new()];
     }
 
-    let title = out.paint(
+    let title = view.paint(
         Style::Bold,
         &escape(&format!("Options for {}", recipe.library)),
     );
@@ -91,7 +84,7 @@ pub fn brief_forms(out: &Output, recipe: &RecipeExcerpt) -> Vec<String> {
         format!("{warning}{notes}{}", lacking.map(code).collect::<String>()),
         format!(
             "\n{}: see --verbose\n",
-            out.paint(Style::Bold, &heading(recipe))
+            view.paint(Style::Bold, &heading(recipe))
         ),
     ]
 }

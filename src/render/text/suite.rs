@@ -22,6 +22,7 @@ use super::format::{count, grouped};
 use super::row::{RowExplanation, RowReason, RowSeverity, TrialRow};
 use super::trial::TrialTable;
 use super::{baseline, programs, trial};
+use crate::render::document::{RichText, Table};
 
 /// Returns a table whose rows come from [`row`].
 pub(super) fn table_of(rows: impl Iterator<Item = TrialRow>) -> TrialTable {
@@ -292,10 +293,17 @@ pub fn title(report: &TestReport) -> String {
     )
 }
 
+/// Returns the title with the headline.
+pub fn verdict_line(report: &TestReport) -> RichText {
+    RichText::from(title(report)) + ", " + RichText::verdict(tone(report), headline(report))
+}
+
 /// Returns a row as one line, while its test is still running.
 pub fn progress_line(program: Option<&str>, result: &FailoverResult) -> String {
     let mut names = program.into_iter().chain([result.failover.name()]);
-    format!("{}: {}", escape(&names.join(", ")), outcome(result, true))
+    let line = format!("{}: {}", escape(&names.join(", ")), outcome(result, true));
+    let may_worsen = result.failures.is_empty() && result.runs < result.placements;
+    if may_worsen { line + " so far" } else { line }
 }
 
 /// Returns the result, with its first finding or with the harm.
@@ -381,14 +389,12 @@ fn figure_cells(figures: &FailoverFigures) -> [String; 6] {
     ]
 }
 
-/// Returns a header, and a row for each failover. Several programs get one column each.
-pub fn table(report: &TestReport) -> Vec<Vec<String>> {
-    if let [only] = &report.programs[..] {
-        return program_table(report, only, ExplanationDetail::Full).cells();
-    }
-
-    let names = report.programs.iter().map(|program| escape(&program.name));
-    let mut rows = vec![chain!(["failover".to_owned()], names).collect()];
+/// Returns a row for each failover, and a column for each program.
+pub fn table_of_programs(report: &TestReport) -> Table {
+    let names = report.programs.iter().map(|program| &program.name);
+    let mut table = Table::new("The results of all programs")
+        .text("failover")
+        .texts(names);
 
     for failover in FailoverKind::all_of(TrialCommand::Test) {
         if report
@@ -403,9 +409,9 @@ pub fn table(report: &TestReport) -> Vec<Vec<String>> {
             let result = results.find(|result| result.failover == failover);
             result.map_or("skipped".to_owned(), program_cell)
         });
-        rows.push(chain!([failover.name().to_owned()], cells).collect());
+        table.row(chain!([failover.name().to_owned()], cells));
     }
-    rows
+    table
 }
 
 /// Returns what one failover did to one of several programs.

@@ -7,14 +7,13 @@ use rebound_batch::program_test::TestReport;
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 
-use super::format::{in_verdict_colour, wrap};
 use super::row::SharedExplanation;
 use super::suite::{self, ExplanationDetail};
 use super::summary::{OneScreenReport, PartRank};
-use super::table::{AlignedTable, TextAlign};
 use super::trial::TrialTable;
 use super::{exchange, executions, recipe, trial, width};
-use crate::output::Output;
+use crate::output::ReportView;
+use crate::render::document::{Document, gap, line, lines, title, wide_paragraph};
 
 /// The most lines of a test that does not pass, without `--verbose`.
 const MAX_LINES: usize = 50;
@@ -24,43 +23,39 @@ const VERDICT_LINES: usize = 3;
 
 /// Returns the verdict and the table and, unless the output is quiet, the causes, the notes and the
 /// `offer` of a baseline.
-pub fn text(out: &Output, report: &TestReport, offer: Option<&str>) -> String {
-    let verdict = format!(
-        "{}, {}",
-        suite::title(report),
-        in_verdict_colour(out, suite::tone(report), &suite::headline(report))
-    );
-    if out.quiet() {
-        return format!(
-            "{verdict}\n{}",
-            body(out, report, None, usize::MAX).render(true)
-        );
+pub fn document(view: ReportView, report: &TestReport, offer: Option<&str>) -> Document {
+    let verdict = title(suite::verdict_line(report));
+    if view.is_quiet {
+        return verdict + body(view, report, None, usize::MAX).whole();
     }
-    if out.verbose() || report.verdict == Verdict::Clean {
-        let whole = body(out, report, offer, usize::MAX).render(true);
-        return trial::between_verdicts(&verdict, &whole);
+    if view.is_verbose || report.verdict == Verdict::Clean {
+        return trial::between_verdicts(
+            view,
+            verdict,
+            body(view, report, offer, usize::MAX).whole(),
+        );
     }
 
     // The table loses rows only if the report is too long without any optional part.
     let room = MAX_LINES - VERDICT_LINES;
-    let fit = |rows| body(out, report, offer, rows).fit(room, width::table());
+    let fit = |rows| body(view, report, offer, rows).fit(room, width::table());
     let mut rows = report.results().count();
     let mut text = fit(rows);
-    while text.lines().count() > room && rows > 1 {
+    while text.text(view).lines().count() > room && rows > 1 {
         rows -= 1;
         text = fit(rows);
     }
-    trial::between_verdicts(&verdict, &text)
+    trial::between_verdicts(view, verdict, text)
 }
 
 /// Returns all that follows the verdict. The table has the worst `max_rows` rows.
 fn body(
-    out: &Output,
+    view: ReportView,
     report: &TestReport,
     offer: Option<&str>,
     max_rows: usize,
 ) -> OneScreenReport {
-    let detail = if out.verbose() {
+    let detail = if view.is_verbose {
         ExplanationDetail::Verbose
     } else {
         ExplanationDetail::Brief
@@ -69,50 +64,50 @@ fn body(
 
     // The row of a failure names only its check, whereas that of a pass states its harm.
     let has_failed_row = report.results().any(|(_, row)| !row.failures.is_empty());
-    let needs_headline = out.verbose() || has_failed_row || report.verdict != Verdict::Clean;
+    let needs_headline = view.is_verbose || has_failed_row || report.verdict != Verdict::Clean;
 
     let mut layout = OneScreenReport::default();
     if needs_headline && let Some(harm) = suite::worst_harm(report) {
-        layout.required(wrap(&harm, ""));
+        layout.required(wide_paragraph(harm));
     }
     for change in suite::harm_changes(report) {
-        layout.required(wrap(&change, ""));
+        layout.required(wide_paragraph(change));
     }
-    if out.quiet() || !suite::fails_only_for_bounces(report) {
-        add_bounce(&mut layout, out, report);
+    if view.is_quiet || !suite::fails_only_for_bounces(report) {
+        add_bounce(&mut layout, view, report);
     }
-    layout.required("\n");
+    layout.required(gap());
     layout.first_fitting(
         PartRank::Evidence,
-        table_forms(out, report, detail, max_rows),
+        table_forms(view, report, detail, max_rows),
     );
-    for line in suite::legend(report, detail) {
-        layout.optional(PartRank::Remark, wrap(&line, "  "));
+    for text in suite::legend(report, detail) {
+        layout.optional(PartRank::Remark, wide_paragraph(text).indented(2));
     }
 
-    if out.quiet() {
+    if view.is_quiet {
         return layout;
     }
 
-    if out.verbose() {
-        layout.required(evidence(out, report, &tables));
+    if view.is_verbose {
+        layout.required(evidence(view, report, &tables));
     } else {
-        add_causes(&mut layout, out, report, &tables);
+        add_causes(&mut layout, view, report, &tables);
     }
     if let Some(offer) = offer {
-        layout.required(format!("\n{offer}"));
+        layout.required(gap() + lines(offer));
     }
 
     layout
 }
 
 /// Adds the cause of the worst bounce, whoever owns it.
-fn add_bounce(layout: &mut OneScreenReport, out: &Output, report: &TestReport) {
+fn add_bounce(layout: &mut OneScreenReport, view: ReportView, report: &TestReport) {
     if let Some(cause) = suite::bounce_cause(report) {
-        layout.required(wrap(&cause, ""));
+        layout.required(wide_paragraph(cause));
     }
     // The traffic of a test that does not pass is that of its worst cause.
-    if !out.quiet()
+    if !view.is_quiet
         && report.verdict == Verdict::Clean
         && let Some((_, finding)) = suite::worst_bounce(report)
         && let Some(found) = finding
@@ -120,23 +115,23 @@ fn add_bounce(layout: &mut OneScreenReport, out: &Output, report: &TestReport) {
             .as_ref()
             .and_then(|all| all.exchange.as_ref())
     {
-        layout.optional(PartRank::Chart, exchange::indented(found));
+        layout.optional(PartRank::Chart, exchange::quotation(found));
     }
 }
 
 /// Returns the table with the new messages of every row, and then with those of the worst row only.
 fn table_forms(
-    out: &Output,
+    view: ReportView,
     report: &TestReport,
     detail: ExplanationDetail,
     max_rows: usize,
-) -> Vec<String> {
+) -> Vec<Document> {
     let mut tables = program_tables(report, detail);
     let others = match &mut tables[..] {
         [only] => keep_worst_rows(only, max_rows),
-        _ => String::new(),
+        _ => Document::default(),
     };
-    let full = results(out, report, &tables) + &others;
+    let full = results(view, report, &tables) + others.clone();
 
     for table in &mut tables {
         let rows = table.rows.iter_mut();
@@ -144,11 +139,11 @@ fn table_forms(
             row.new_output.clear();
         }
     }
-    vec![full, results(out, report, &tables) + &others]
+    vec![full, results(view, report, &tables) + others]
 }
 
 /// Removes all other rows from a table, and returns lines that name them by their results.
-fn keep_worst_rows(table: &mut TrialTable, max_rows: usize) -> String {
+fn keep_worst_rows(table: &mut TrialTable, max_rows: usize) -> Document {
     let worst_first = table.rows.iter().sorted_by_key(|row| Reverse(row.severity));
     let lesser = worst_first
         .skip(max_rows)
@@ -159,7 +154,7 @@ fn keep_worst_rows(table: &mut TrialTable, max_rows: usize) -> String {
         .extract_if(.., |row| lesser.contains(&row.name))
         .collect_vec();
 
-    let mut text = String::new();
+    let mut text = Document::default();
     for (tone, label) in [
         (Verdict::Flagged, "FAILED"),
         (Verdict::Inconclusive, "harm or no result"),
@@ -168,7 +163,7 @@ fn keep_worst_rows(table: &mut TrialTable, max_rows: usize) -> String {
         let alike = removed.iter().filter(|row| row.tone == Some(tone));
         let names = alike.map(|row| &row.name).join(", ");
         if !names.is_empty() {
-            text += &wrap(&format!("Also {label}: {names}"), "");
+            text += wide_paragraph(format!("Also {label}: {names}"));
         }
     }
     text
@@ -182,21 +177,18 @@ fn program_tables(report: &TestReport, detail: ExplanationDetail) -> Vec<TrialTa
 }
 
 /// Returns the table. Several programs have one column each, so their messages follow it.
-fn results(out: &Output, report: &TestReport, tables: &[TrialTable]) -> String {
+fn results(view: ReportView, report: &TestReport, tables: &[TrialTable]) -> Document {
     if let [only] = tables {
-        return only.text(out);
+        return only.document(view);
     }
 
-    let mut aligned = AlignedTable::new(0, vec![TextAlign::Left; tables.len() + 1]);
-    for row in suite::table(report) {
-        aligned.push(row);
-    }
-    let mut text = aligned.render_split(out, width::table());
+    let aligned = suite::table_of_programs(report).aligned(view, 0);
+    let mut text = lines(aligned.render_split(view, width::table()));
 
     for row in tables.iter().flat_map(|table| &table.rows) {
-        let quotes = trial::quoted_output(row, out);
+        let quotes = trial::quoted_output(row, view);
         if !quotes.is_empty() {
-            text += &format!("  New output of {}:\n{quotes}", row.name);
+            text += line(format!("  New output of {}:", row.name)) + lines(quotes);
         }
     }
     text
@@ -205,31 +197,37 @@ fn results(out: &Output, report: &TestReport, tables: &[TrialTable]) -> String {
 /// Adds the worst cause of each program, the recipes, the warnings and the coverage.
 fn add_causes(
     layout: &mut OneScreenReport,
-    out: &Output,
+    view: ReportView,
     report: &TestReport,
     tables: &[TrialTable],
 ) {
     for table in tables {
-        SharedExplanation::add_briefly(&table.rows, out, layout);
+        SharedExplanation::add_briefly(&table.rows, layout);
     }
     for excerpt in report.recipes() {
-        layout.first_fitting(PartRank::Outage, recipe::brief_forms(out, excerpt));
+        layout.first_fitting(
+            PartRank::Outage,
+            recipe::brief_forms(view, excerpt)
+                .into_iter()
+                .map(lines)
+                .collect(),
+        );
     }
 
-    layout.required("\n");
+    layout.required(gap());
     let warnings = suite::warnings(report);
     if !warnings.is_empty() {
-        layout.optional(PartRank::Warning, wrap(&warnings.join(" "), ""));
+        layout.optional(PartRank::Warning, wide_paragraph(warnings.join(" ")));
     }
-    layout.required(wrap(&suite::brief_coverage(report), ""));
+    layout.required(wide_paragraph(suite::brief_coverage(report)));
 }
 
 /// Returns the account of each run, the programs' output and the recipes.
-fn evidence(out: &Output, report: &TestReport, tables: &[TrialTable]) -> String {
+fn evidence(view: ReportView, report: &TestReport, tables: &[TrialTable]) -> Document {
     let notes = suite::notes(report);
-    let mut text = format!("\n{}", wrap(&notes.join(" "), ""));
+    let mut text = gap() + wide_paragraph(notes.join(" "));
     for table in tables {
-        text += &SharedExplanation::text_of(&table.rows, out);
+        text += SharedExplanation::sections(view, &table.rows);
     }
 
     for (program, result) in report.results() {
@@ -237,9 +235,9 @@ fn evidence(out: &Output, report: &TestReport, tables: &[TrialTable]) -> String 
             && let Some(execution) = &result.execution
         {
             let name = format!("{} in {}", escape(&program.name), result.failover.name());
-            text += &executions::output_tail(&name, execution, true);
+            text += executions::output_tail(&name, execution, true);
         }
     }
 
-    text + &recipe::text(out, report.recipes())
+    text + recipe::sections(report.recipes())
 }

@@ -2,7 +2,7 @@
 
 use textwrap::core::display_width;
 
-use crate::output::{Output, Style};
+use crate::output::{ReportView, Style};
 
 /// Spaces between columns.
 const GAP: usize = 2;
@@ -45,9 +45,11 @@ impl AlignedTable {
         }
     }
 
-    /// Sets the minimum widths of the first columns. Call this before adding rows.
+    /// Sets the minimum widths of the first columns.
     pub fn min_widths(mut self, widths: &[usize]) -> AlignedTable {
-        self.widths[..widths.len()].copy_from_slice(widths);
+        for (width, least) in self.widths.iter_mut().zip(widths) {
+            *width = (*width).max(*least);
+        }
         self
     }
 
@@ -96,7 +98,7 @@ impl AlignedTable {
 
     /// Renders as many tables of at most `max_width` columns as it takes, with the first row in
     /// bold. Each repeats the first column and has at least one more.
-    pub fn render_split(&self, out: &Output, max_width: usize) -> String {
+    pub fn render_split(&self, view: ReportView, max_width: usize) -> String {
         let mut tables = Vec::new();
         let mut start = 1;
         while start < self.widths.len() {
@@ -108,7 +110,7 @@ impl AlignedTable {
             let end = start + self.widths[start..].iter().take_while(fits).count().max(1);
             let table = self.render_columns(start..end);
             let (header, body) = table.split_once('\n').unwrap_or_default();
-            tables.push(format!("{}\n{body}", out.paint(Style::Bold, header)));
+            tables.push(format!("{}\n{body}", view.paint(Style::Bold, header)));
             start = end;
         }
         tables.join("\n")

@@ -7,12 +7,13 @@ use rebound_trial::figures::{FailoverFigures, OutageLength};
 use rebound_trial::judge::TrialResult;
 use textwrap::core::display_width;
 
-use super::format::{count, in_verdict_colour, wrap_to};
+use super::format::{count, wrap_to};
 use super::row::TrialRow;
 use super::table::AlignedTable;
 use super::table::TextAlign::{Left, Right};
 use super::{new_output, width};
-use crate::output::{Output, Style};
+use crate::output::{ReportView, Style};
+use crate::render::document::{Document, Table, gap, lines};
 
 pub use rebound_trial::judge::result_cell;
 
@@ -115,10 +116,11 @@ pub fn worst_harm(
     Some(sentences.join(" "))
 }
 
-/// Returns a report that begins with its verdict, and ends with it too if it is long.
-pub fn between_verdicts(verdict: &str, body: &str) -> String {
-    let again = (body.lines().count() >= SCREEN_LINES).then(|| format!("\n{verdict}\n"));
-    format!("{verdict}\n{body}{}", again.unwrap_or_default())
+/// Returns a report that begins with its verdict. A terminal repeats that after a long one.
+pub fn between_verdicts(view: ReportView, verdict: Document, body: Document) -> Document {
+    let is_long = body.text(view).lines().count() >= SCREEN_LINES;
+    let again = is_long.then(|| (gap() + verdict.clone()).only_in_terminal());
+    verdict + body + again
 }
 
 /// Names the failovers that would have fitted but did not run, and the options that add them.
@@ -183,6 +185,15 @@ impl TrialTable {
         .collect()
     }
 
+    /// Returns the table. A page has rows that open instead, which `report::trial` builds.
+    pub fn document(&self, view: ReportView) -> Document {
+        let mut table = Table::new("Failovers").texts(self.columns);
+        for row in self.cells().into_iter().skip(1) {
+            table.row(row);
+        }
+        Document::from(table).or_in_terminal(lines(self.text(view)))
+    }
+
     /// Returns the result of a row, followed by each count that has no column and is not zero. One
     /// that is unknown in every row is left to the report's notes.
     fn full_result(
@@ -211,10 +222,10 @@ impl TrialTable {
     }
 
     /// Renders it for a terminal. A result that does not fit continues below its row.
-    pub fn text(&self, out: &Output) -> String {
+    fn text(&self, view: ReportView) -> String {
         // The first column is the name, and the last is the result.
         let shown: Vec<_> = (0..self.columns.len() - 2)
-            .filter(|figure| out.verbose() || self.main_figures.contains(figure))
+            .filter(|figure| view.is_verbose || self.main_figures.contains(figure))
             .collect();
         let mut aligned = AlignedTable::new(0, chain!([Left], shown.iter().map(|_| Right)));
         for row in self.cells() {
@@ -224,7 +235,7 @@ impl TrialTable {
             ));
         }
 
-        let width = width::terminal().unwrap_or(if out.verbose() {
+        let width = width::terminal().unwrap_or(if view.is_verbose {
             usize::MAX
         } else {
             SCREEN_COLUMNS
@@ -232,19 +243,20 @@ impl TrialTable {
         let start = aligned.width() + 2;
         let mut lines = aligned.lines().map(|line| Left.pad(&line, start));
         let mut text =
-            out.paint(Style::Bold, &(lines.next().unwrap_or_default() + "result")) + "\n";
+            view.paint(Style::Bold, &(lines.next().unwrap_or_default() + "result")) + "\n";
 
         for (line, row) in lines.zip(&self.rows) {
             let paint = |part: &str| {
-                row.tone
-                    .map_or(part.to_owned(), |tone| in_verdict_colour(out, tone, part))
+                row.tone.map_or(part.to_owned(), |tone| {
+                    view.paint(Style::of_verdict(tone), part)
+                })
             };
             let mut room = width.saturating_sub(start);
-            let mut result = self.full_result(&row.result, row, &shown, !out.quiet());
+            let mut result = self.full_result(&row.result, row, &shown, !view.is_quiet);
             if let Some(short) = &row.short_result
                 && display_width(&result) > room
             {
-                result = self.full_result(short, row, &shown, !out.quiet());
+                result = self.full_result(short, row, &shown, !view.is_quiet);
                 // Without a terminal, a line as long as the prose is better than a second line.
                 room = width
                     .max(width::text().min(width::table()))
@@ -266,27 +278,27 @@ impl TrialTable {
                 text += &format!("\n{}", paint(wrap_to(rest, &indent, width).trim_end()));
             }
             text.push('\n');
-            text += &quoted_output(row, out);
+            text += &quoted_output(row, view);
         }
         text
     }
 }
 
-/// Quotes the most serious new message of a row, and the next if that is harm too. `--verbose`
-/// quotes all of them.
-pub(super) fn quoted_output(row: &TrialRow, out: &Output) -> String {
+/// Quotes the most serious new message of a row, and the next if that is harm too or begins alike.
+/// `--verbose` quotes all of them.
+pub(super) fn quoted_output(row: &TrialRow, view: ReportView) -> String {
     let messages = row.new_output.iter();
-    if out.verbose() {
+    if view.is_verbose {
         messages.map(new_output::line).collect()
     } else if row.is_accepted {
         String::new()
     } else {
-        let has_second_harm = row
+        let needs_second = row
             .new_output
             .get(1)
-            .is_some_and(|second| second.harm.is_some());
+            .is_some_and(|second| second.harm.is_some() || second.begins_like(&row.new_output[0]));
         messages
-            .take(if has_second_harm { 2 } else { 1 })
+            .take(if needs_second { 2 } else { 1 })
             .map(new_output::line)
             .collect()
     }

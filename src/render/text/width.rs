@@ -23,6 +23,11 @@ pub fn text() -> usize {
     })
 }
 
+/// Returns the width for the paragraphs of a report that must fit one screen.
+pub fn narrow() -> usize {
+    text().min(80)
+}
+
 /// Returns the width for tables. It is unlimited without a terminal, so that programs and pagers
 /// get whole rows.
 pub fn table() -> usize {

@@ -309,7 +309,7 @@ fn each_format_opens_with_the_servers_and_marks_what_is_assumed() {
         lab.read("s.md")
             .contains("| all 2 | own? | none | keeps data |")
     );
-    assert!(lab.read("p.html").contains("<td>all 2</td><td>own?</td>"));
+    assert!(lab.read("p.html").contains(">all 2</th><td>own?</td>"));
     assert!(unwrapped(&lab.read("j.xml")).contains("all 2 own? none"));
 
     let stated = "--placement one-host --set boot=3s";

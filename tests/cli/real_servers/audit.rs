@@ -86,7 +86,7 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
     assert!(read("a.html").contains("from where they diverge"));
     assert!(read("a.html").contains("full resync"));
     let page = read("a.html");
-    let marked = page.lines().find(|line| line.contains("<td><mark>"));
+    let marked = page.lines().find(|line| line.contains("first difference"));
     assert!(marked.unwrap().contains("lack of backlog"));
     assert_eq!(evidence["unshrunk"], Value::Null);
     let replica = &evidence["diagram"]["processes"][1];

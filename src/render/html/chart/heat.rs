@@ -2,7 +2,6 @@
 
 use super::ChartWidth;
 use super::axis::{self, AxisUnit};
-use crate::render::html::markup;
 use crate::render::html::svg::{Svg, TextAnchor, coordinate, text_width};
 
 /// The data of a heat map.
@@ -84,15 +83,7 @@ pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> Svg {
     axis::draw_x_name(&mut svg, floor, right, "virtual time");
     svg.text("axis-name", (0.0, floor + 54.0), "per run, up to");
     draw_legend(&mut svg, floor + 60.0, max);
-    svg.attributes = markup!(
-        " data-left=\"{}\" data-right=\"{}\" data-top=\"{}\" data-row=\"{}\" \
-         data-columns=\"{}\"",
-        coordinate(left),
-        coordinate(right),
-        TOP,
-        row_height,
-        columns
-    );
+    svg.grid = Some(format!("{left:.1} {right:.1} {TOP} {row_height} {columns}"));
     svg
 }
 

@@ -4,7 +4,7 @@
 //! comes with its data as a table.
 
 mod axis;
-mod commands;
+mod builds;
 mod heat;
 mod histogram;
 mod intervals;
@@ -14,14 +14,14 @@ mod share;
 mod strips;
 mod time_series;
 
-use strum::IntoStaticStr;
+use maud::html;
+use rebound_sim::scenario::escape;
 
 use super::svg::Svg;
-use super::table::Table;
-use super::{Markup, markup};
+use crate::render::document::{Document, Table, figure};
 
 pub use axis::{AxisUnit, label};
-pub use commands::{CommandRateScale, ServedAndFailedRates, command_rates};
+pub use builds::build_figure;
 pub use heat::{HeatMapData, heat_map};
 pub use histogram::{HistogramAxes, HistogramSeries, histogram, range};
 pub use intervals::{ForestPlotRow, intervals};
@@ -32,8 +32,7 @@ pub use strips::outage_strips;
 pub use time_series::time_series;
 
 /// The two widths at which a chart is drawn.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
-#[strum(serialize_all = "lowercase")]
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ChartWidth {
     /// For desktop screens and print.
     Wide,
@@ -52,49 +51,57 @@ impl ChartWidth {
 }
 
 /// The text and data that surround a chart.
+#[derive(Default)]
 pub struct ChartFigure<'a> {
-    /// The chart's title.
-    name: &'a str,
-    /// The explanation after the title.
-    caption: Markup,
-    table: &'a Table,
-    /// Markup between the chart and its table.
-    pub below: Markup,
+    pub name: &'a str,
+    /// The explanation after the name.
+    pub caption: &'a str,
+    pub table: Table,
+    /// The part between the chart and its table.
+    pub below: Document,
     /// The element ID by which scripts find the figure.
     pub id: Option<&'static str>,
 }
 
 impl<'a> ChartFigure<'a> {
-    pub fn new(name: &'a str, caption: Markup, table: &'a Table) -> Self {
+    pub fn new(name: &'a str, caption: &'a str, table: Table) -> Self {
         ChartFigure {
             name,
             caption,
             table,
-            below: Markup::default(),
-            id: None,
+            ..ChartFigure::default()
         }
     }
 
     /// Renders the figure around the chart that `draw` returns.
-    pub fn render(&self, draw: impl Fn(ChartWidth) -> Svg) -> Markup {
-        markup!(
-            "<figure{}>\n<figcaption><strong>{}</strong> {}</figcaption>\n{}{}\
-             <details><summary>The data as a table</summary>\n{}</details>\n</figure>\n",
-            self.id.map(|id| markup!(" id=\"{}\"", id)),
-            self.name,
-            self.caption,
-            at_both_widths(self.name, draw),
-            self.below,
-            self.table.render()
-        )
+    pub fn render(self, draw: impl Fn(ChartWidth) -> Svg) -> Document {
+        let below = self.below + Document::from(self.table).folded("The data as a table");
+        figure(html! {
+            figure id=[self.id] {
+                figcaption { strong { (escape(self.name)) } " " (escape(self.caption)) }
+                (draw(ChartWidth::Wide).render(self.name, "chart wide"))
+                (draw(ChartWidth::Narrow).render(self.name, "chart narrow"))
+                (below.html())
+            }
+        })
     }
 }
 
-/// Renders a chart at both widths. CSS shows the one that fits.
-fn at_both_widths(name: &str, draw: impl Fn(ChartWidth) -> Svg) -> Markup {
-    let chart = |width: ChartWidth| {
-        let class: &str = width.into();
-        draw(width).render(name, &markup!(" class=\"chart {}\"", class))
-    };
-    markup!("{}{}", chart(ChartWidth::Wide), chart(ChartWidth::Narrow))
+/// Renders the names of a chart's colours. Each entry is a CSS class and its label.
+pub fn legend<'a>(entries: impl IntoIterator<Item = (&'a str, Document)>) -> Document {
+    figure(html! {
+        ul.legend { @for (class, label) in entries {
+            li { span class={ "swatch " (class) } aria-hidden="true" {} (label.html()) }
+        } }
+    })
+}
+
+/// Renders a small chart below its `name` and a remark. `text` replaces it for a screen reader.
+pub fn panel(name: &str, remark: &str, text: &str, chart: &Svg) -> Document {
+    figure(html! {
+        div.panel {
+            p.name { (escape(name)) " " span.faint { (remark) } }
+            (chart.render(text, "chart"))
+        }
+    })
 }

@@ -2,9 +2,10 @@
 
 use rebound_trial::benchmark::PhaseChange;
 
-use super::{ChartFigure, ChartWidth, axis};
+use super::{ChartFigure, ChartWidth, axis, legend};
+use crate::output::Style;
+use crate::render::document::{Document, RichText, Table, line};
 use crate::render::html::svg::{Svg, truncate_to};
-use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::benchmark::sentences::{mean_span, phase_name, signed, with_interval};
 
 const ROW: f64 = 46.0;
@@ -12,32 +13,30 @@ const BAR: f64 = 22.0;
 const EDGE: f64 = 8.0;
 
 /// Renders the figure. The legend has the change of each phase, in bold if it is significant.
-pub fn phase_bars(name: &str, result: &str, builds: [&str; 2], phases: &[PhaseChange]) -> Markup {
+pub fn phase_bars(name: &str, result: &str, builds: [&str; 2], phases: &[PhaseChange]) -> Document {
     let mut table = Table::new(&format!("Phases of {name}"))
         .text("Phase")
         .numbers(builds)
         .number("Change");
-    let mut legend = Markup::default();
+    let mut entries = Vec::new();
     for PhaseChange { phase, mean } in phases {
         let label = phase_name(*phase);
         let [old, new] = mean.means_ns.map(mean_span);
-        table.row([label, &old, &new, &with_interval(mean)].map(Cell::text));
+        table.row([label, &old, &new, &with_interval(mean)]);
 
         let change = (old != new).then(|| signed(mean.change_ns));
-        let mut entry = markup!("{} {}", label, change);
-        if mean.is_significant() {
-            entry = markup!("<strong>{}</strong>", entry);
-        }
-        legend.push(markup!(
-            "<li><span class=\"swatch in-phase in-{}\" aria-hidden=\"true\"></span>{}</li>",
-            phase.name(),
-            entry
-        ));
+        let words = format!("{label} {}", change.unwrap_or_default());
+        let entry = RichText::styled(mean.is_significant().then_some(Style::Bold), words);
+        entries.push((format!("in-phase in-{}", phase.name()), entry));
     }
 
-    let caption = markup!("{}. The bars are the mean outages.", result);
-    let mut figure = ChartFigure::new(name, caption, &table);
-    figure.below = markup!("<ul class=\"legend\">{}</ul>\n", legend);
+    let caption = format!("{result}. The bars are the mean outages.");
+    let mut figure = ChartFigure::new(name, &caption, table);
+    figure.below = legend(
+        entries
+            .iter()
+            .map(|(class, entry)| (&**class, line(entry.clone()))),
+    );
     figure.render(|width| draw(width, builds, phases))
 }
 

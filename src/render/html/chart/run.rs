@@ -5,8 +5,8 @@ use rebound_view::chart::{ChartBand, ChartBandKind, ChartLane, ChartSeries, RunC
 
 use super::time_series::draw_series;
 use super::{ChartFigure, ChartWidth, axis};
+use crate::render::document::{Document, Table};
 use crate::render::html::svg::{Svg, TextAnchor, text_width, truncate_to};
-use crate::render::html::{Cell, Markup, Table};
 use crate::render::text::chart::{name_ending, value_label};
 use crate::render::text::format::{count, short_span};
 use crate::render::text::summary::short_time;
@@ -22,17 +22,13 @@ const MAX_NODES: usize = 10;
 const MAX_OUTAGES: usize = 3;
 
 /// Renders the chart for a page, with its data as a table.
-pub fn run_figure(chart: &RunChart, name: &str, caption: Markup) -> Markup {
+pub fn run_figure(chart: &RunChart, name: &str, caption: &str) -> Document {
     let mut table = Table::new(name)
         .number("From")
         .text("Subject")
         .text("Value");
     let mut add = |at: u64, subject: &str, value: &str| {
-        table.row([
-            Cell::number(&short_time(at), at as f64),
-            Cell::text(subject),
-            Cell::text(value),
-        ]);
+        table.row([&short_time(at), subject, value]);
     };
 
     for event in &chart.events {
@@ -62,7 +58,7 @@ pub fn run_figure(chart: &RunChart, name: &str, caption: Markup) -> Markup {
         add(bin as u64 * chart.bin_ns, "commands", &values.join(", "));
     }
 
-    ChartFigure::new(name, caption, &table).render(|width| draw(chart, width, None))
+    ChartFigure::new(name, caption, table).render(|width| draw(chart, width, None))
 }
 
 /// Renders the chart as an SVG file.

@@ -3,8 +3,8 @@
 use rebound_trial::benchmark::BenchmarkSample;
 
 use super::{ChartFigure, axis};
+use crate::render::document::{Document, Table};
 use crate::render::html::svg::{Svg, truncate_to};
-use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::format::short_span;
 
 const STRIP: f64 = 56.0;
@@ -24,10 +24,10 @@ pub fn outage_strips(
     description: &str,
     builds: [&str; 2],
     seeds: &[(u64, [BenchmarkSample; 2])],
-) -> Markup {
+) -> Document {
     let mut table = Table::new(name).number("Seed").numbers(builds);
     for &(seed, [old, new]) in seeds {
-        table.row([seed.to_string(), describe(old), describe(new)].map(|text| Cell::text(&text)));
+        table.row([seed.to_string(), describe(old), describe(new)]);
     }
 
     // The axis spans at least one millisecond.
@@ -36,11 +36,9 @@ pub fn outage_strips(
         .flat_map(|(_, samples)| samples)
         .map(|sample| sample.outage_ns)
         .fold(1_000_000, u64::max) as f64;
-    let caption = markup!(
-        "{} Each dot is the outage of one seed. A red one never ended.",
-        description
-    );
-    ChartFigure::new(name, caption, &table).render(|width| {
+    let caption =
+        format!("{description} Each dot is the outage of one seed. A red one never ended.");
+    ChartFigure::new(name, &caption, table).render(|width| {
         let mut svg = Svg::new(width.units(), 2.0 * STRIP + 26.0);
         let right = width.units() - EDGE;
         for (build, label) in builds.into_iter().enumerate() {

@@ -9,8 +9,9 @@ const PLOT: f64 = 84.0;
 const LEFT: f64 = 46.0;
 
 /// Draws the chart at panel size, with one of `values` for each bin of `step_ns`. `max` is the
-/// maximum over all charts that share the scale, and the CSS `class` sets the colour.
-pub fn time_series(class: &str, values: &[f64], step_ns: u64, max: f64) -> Svg {
+/// maximum over all charts that share the scale, and the CSS `class` sets the colour. A line marks
+/// each of the times in `marks_ns`.
+pub fn time_series(class: &str, values: &[f64], step_ns: u64, max: f64, marks_ns: &[u64]) -> Svg {
     let floor = TOP + PLOT;
     let right = WIDTH - 4.0;
     let mut svg = Svg::new(WIDTH, floor + 24.0);
@@ -27,6 +28,10 @@ pub fn time_series(class: &str, values: &[f64], step_ns: u64, max: f64) -> Svg {
     draw_series(&mut svg, class, values, x, y);
     svg.line("axis", (LEFT, floor), (right, floor));
     let end = whole * step_ns as f64;
+    for at in marks_ns {
+        let x = LEFT + (*at as f64 / end).min(1.0) * (right - LEFT);
+        svg.line("step", (x, TOP), (x, floor));
+    }
     let ticks = axis::time_ticks(end, 4, LEFT, right);
     axis::draw_x_ticks(&mut svg, floor, WIDTH, &ticks);
     svg

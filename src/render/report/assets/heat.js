@@ -21,9 +21,7 @@
       story.querySelector("button").setAttribute("aria-label", `Copy: ${line}`);
     };
     for (const svg of figure.querySelectorAll("svg")) {
-      const of = (name) => Number(svg.dataset[name]);
-      const [left, right, top, height, columns] =
-        [of("left"), of("right"), of("top"), of("row"), of("columns")];
+      const [left, right, top, height, columns] = svg.dataset.grid.split(" ").map(Number);
       const cursor = document.createElementNS("http://www.w3.org/2000/svg", "rect");
       cursor.setAttribute("class", "cursor");
       cursor.setAttribute("visibility", "hidden");

@@ -1,12 +1,10 @@
 //! The HTML section that plots how each compared server version differs from the first.
 
 use itertools::Itertools;
-use rebound_batch::compare::{
-    ConfidenceMethod, HarmTable, Metric, MetricUnit, ScenarioComparison, VersionResults,
-};
+use rebound_batch::compare::{HarmTable, Metric, MetricUnit, VersionResults};
 
-use crate::render::html::chart::{ForestPlotRow, intervals};
-use crate::render::html::{Cell, Markup, Table, markup};
+use crate::render::document::{Document, paragraph};
+use crate::render::html::chart::{ForestPlotRow, intervals, panel};
 use crate::render::text::comparison::conclusion::{NEGLIGIBLE, matters};
 use crate::render::text::comparison::harms::changes_of;
 use crate::render::text::comparison::rows::{
@@ -16,50 +14,21 @@ use crate::render::text::format::grouped;
 
 /// Renders one forest plot for each metric in which any behaviour differs.
 pub fn panels(
-    method: &ConfidenceMethod,
-    scenario: &ScenarioComparison,
+    first: &VersionResults,
+    others: &[VersionResults],
     harms: Option<&HarmTable>,
-) -> Markup {
-    let Some((first, others)) = scenario.versions.split_first() else {
-        return Markup::default();
-    };
-    let metrics = differing_metrics(others);
-    let mut html = markup!("<h3>Difference from {}</h3>\n", first.version);
-    if metrics.is_empty() {
-        html.push(markup!("<p>No figure differs in any run.</p>\n"));
-        return html;
-    }
-
-    html.push(markup!(
-        "<p>Mean difference of a run from the run with the same seed; the bar is the {}% interval \
-         ({}). Values left of the line are lower. A value is grey if chance could explain it \
-         among this many figures, or if it is at most {}% of the mean under {}.</p>\n<div class=\"panels\">\n",
-        method.level_percent,
-        method.method,
+) -> Document {
+    let legend = format!(
+        "The bar is the interval, and values left of the line are lower. A value is grey if chance \
+         could explain it among this many figures, or if it is at most {}% of the mean under {}.",
         NEGLIGIBLE * 100.0,
         first.version
-    ));
-
-    let caption = format!("{}: differences from {}", scenario.scenario, first.version);
-    let names = others.iter().map(|other| &other.version);
-    let mut table = Table::new(&caption).text("Figure").numbers(names);
-    for metric in metrics {
-        html.push(render_panel(metric, others, first, harms));
-        let mut row = vec![Cell::text(metric.words())];
-        for other in others {
-            row.push(match against_first(other, metric) {
-                Some(estimate) => Cell::number(&difference(metric, estimate), estimate.mean),
-                None => Cell::text(""),
-            });
-        }
-        table.row(row);
-    }
-
-    markup!(
-        "{}</div>\n<details><summary>The differences as a table</summary>\n{}</details>\n",
-        html,
-        table.render()
-    )
+    );
+    let metrics = differing_metrics(others).into_iter();
+    let panels: Document = metrics
+        .map(|metric| render_panel(metric, others, first, harms))
+        .collect();
+    paragraph(legend) + panels.classed("panels")
 }
 
 /// Formats a change relative to the first value. A large one is clearer as a factor.
@@ -80,7 +49,7 @@ fn render_panel(
     others: &[VersionResults],
     first: &VersionResults,
     harms: Option<&HarmTable>,
-) -> Markup {
+) -> Document {
     let before = spread(first, metric).mean;
     let mut rows: Vec<ForestPlotRow<'_>> = Vec::new();
     for (index, other) in (1..).zip(others) {
@@ -120,10 +89,5 @@ fn render_panel(
         MetricUnit::Runs => "share of runs",
         MetricUnit::Count | MetricUnit::Nanos => "",
     };
-    markup!(
-        "<div class=\"panel\"><h4>{} <span class=\"faint\">{}</span></h4>\n{}</div>\n",
-        metric.words(),
-        unit,
-        intervals(&rows, tick).render(&label, &markup!(" class=\"chart\""))
-    )
+    panel(metric.words(), unit, &label, &intervals(&rows, tick))
 }

@@ -1,10 +1,10 @@
-//! The "Over time" section of a comparison: one small chart per behaviour, on shared scales.
+//! The "Over time" section of a comparison: one small chart for each row, on shared scales.
 
-use rebound_batch::compare::{RedirectPostponeTimeSeries, ScenarioComparison};
+use rebound_batch::compare::{ExecutedTimelineStep, RedirectPostponeTimeSeries};
 use strum::{IntoStaticStr, VariantArray};
 
-use crate::render::html::chart::{AxisUnit, label, time_series};
-use crate::render::html::{Cell, Markup, Table, markup};
+use crate::render::document::{Document, RichText, Table, list, paragraph};
+use crate::render::html::chart::{AxisUnit, label, panel, time_series};
 use crate::render::text::format::short_span;
 
 /// A quantity that is charted over time.
@@ -45,53 +45,55 @@ impl TimeSeriesMetric {
     }
 }
 
-/// Renders the section, with one row of charts per measure.
-pub fn panels(scenario: &ScenarioComparison) -> Markup {
-    let activities: Vec<(&str, &RedirectPostponeTimeSeries)> = scenario
-        .versions
-        .iter()
-        .filter_map(|column| Some((column.version.as_str(), column.course.as_ref()?)))
-        .collect();
-    let Some((_, first)) = activities.first() else {
-        return markup!(
-            "<h3>Over time</h3>\n<p class=\"note\">This report has no event times, because an \
-             earlier release wrote it. Run the comparison again.</p>\n"
-        );
-    };
-    let mut html = markup!(
-        "<h3>Over time</h3>\n<p>A run's average in each {} of virtual time. All charts of a kind have the \
-         same scale.</p>\n",
-        short_span(first.bin_ns)
-    );
-    for &measure in TimeSeriesMetric::VARIANTS {
-        html.push(render_row(scenario, measure, &activities));
-    }
-    html
+/// The runs of one behaviour or variant.
+pub struct ChartedRow<'a> {
+    pub name: &'a str,
+    pub activity: &'a RedirectPostponeTimeSeries,
+    /// The steps to mark, in the order of their times.
+    pub steps: &'a [ExecutedTimelineStep],
 }
 
-/// Renders one measure as a chart for each behaviour, all with the same maximum, and as a table.
-fn render_row(
-    scenario: &ScenarioComparison,
-    measure: TimeSeriesMetric,
-    activities: &[(&str, &RedirectPostponeTimeSeries)],
-) -> Markup {
-    let values: Vec<Vec<f64>> = activities
-        .iter()
-        .map(|(_, activity)| measure.mean_per_bin(activity))
-        .collect();
-    let max = values
-        .iter()
-        .flatten()
-        .fold(0.0, |max: f64, value| max.max(*value));
-    let mut html = markup!("<h4>{}</h4>\n", measure.label());
-    if max == 0.0 {
-        html.push(markup!("<p>None under any version.</p>\n"));
-        return html;
+/// Returns one row of charts for each measure. `subject` begins the captions of their tables.
+pub fn panels(subject: &str, rows: &[ChartedRow<'_>]) -> Document {
+    let Some(first) = rows.first() else {
+        let note = "This report has no event times, because an earlier release wrote it. Run the \
+                    comparison again.";
+        return paragraph(note).classed("note");
+    };
+    let mut section = paragraph(format!(
+        "A run's average in each {} of virtual time. All charts of a kind have the same scale.",
+        short_span(first.activity.bin_ns)
+    ));
+    for &measure in TimeSeriesMetric::VARIANTS {
+        section += render_row(subject, measure, rows);
     }
 
-    html.push(markup!("<div class=\"panels\">\n"));
-    for ((name, activity), values) in activities.iter().zip(&values) {
-        let chart = time_series(measure.into(), values, activity.bin_ns.max(1), max);
+    let describe =
+        |step: &ExecutedTimelineStep| format!("{}: {}", short_span(step.at_ns), step.action);
+    for row in rows {
+        let summary = format!("The steps of {}, which the dashed lines mark", row.name);
+        section += list(row.steps.iter().map(describe)).folded(summary);
+    }
+    section
+}
+
+/// Renders one measure as a chart for each row, all with the same maximum, and as a table.
+fn render_row(subject: &str, measure: TimeSeriesMetric, rows: &[ChartedRow<'_>]) -> Document {
+    let values: Vec<Vec<f64>> = rows
+        .iter()
+        .map(|row| measure.mean_per_bin(row.activity))
+        .collect();
+    let max = values.iter().flatten().copied().fold(0.0, f64::max);
+    let name = paragraph(RichText::bold(measure.label()));
+    if max == 0.0 {
+        return name + paragraph("None in any run.");
+    }
+
+    let mut panels = Document::default();
+    for (row, values) in rows.iter().zip(&values) {
+        let ChartedRow { name, activity, .. } = row;
+        let marks: Vec<u64> = row.steps.iter().map(|step| step.at_ns).collect();
+        let chart = time_series(measure.into(), values, activity.bin_ns.max(1), max, &marks);
         let (index, peak) = peak(values);
         let peak_label = label(AxisUnit::Count, round_to_three_digits(peak));
         let alt_text = format!(
@@ -99,45 +101,31 @@ fn render_row(
             measure.label(),
             short_span(activity.bin_ns.saturating_mul(index as u64))
         );
-        html.push(markup!(
-            "<div class=\"panel\"><p class=\"name\">{} <span class=\"faint\">at most {}</span></p>\n\
-             {}</div>\n",
-            name,
-            peak_label,
-            chart.render(&alt_text, &markup!(" class=\"chart\""))
-        ));
+        panels += panel(name, &format!("at most {peak_label}"), &alt_text, &chart);
     }
 
-    let table = values_table(scenario, measure, activities, &values);
-    markup!(
-        "{}</div>\n<details><summary>{} as a table</summary>\n{}</details>\n",
-        html,
-        measure.label(),
-        table.render()
-    )
+    let table = Document::from(values_table(subject, measure, rows, &values));
+    name + panels.classed("panels") + table.folded(format!("{} as a table", measure.label()))
 }
 
 fn values_table(
-    scenario: &ScenarioComparison,
+    subject: &str,
     measure: TimeSeriesMetric,
-    activities: &[(&str, &RedirectPostponeTimeSeries)],
+    rows: &[ChartedRow<'_>],
     values: &[Vec<f64>],
 ) -> Table {
-    let title = format!("{}: {}", scenario.scenario, measure.label().to_lowercase());
-    let names = activities.iter().map(|(name, _)| name);
-    let mut table = Table::new(&title).number("From").numbers(names);
+    let title = format!("{subject}: {}", measure.label().to_lowercase());
+    let mut table = Table::new(&title)
+        .number("From")
+        .numbers(rows.iter().map(|row| row.name));
     let bins = values.iter().map(Vec::len).max().unwrap_or(0);
-    let bin_ns = activities.first().map_or(0, |(_, course)| course.bin_ns);
+    let bin_ns = rows.first().map_or(0, |row| row.activity.bin_ns);
     for index in 0..bins {
-        let from = bin_ns.saturating_mul(index as u64);
-        let mut row = vec![Cell::number(&short_span(from), from as f64)];
-        row.extend(values.iter().map(|values| match values.get(index) {
-            Some(value) => Cell::number(
-                &label(AxisUnit::Count, round_to_three_digits(*value)),
-                *value,
-            ),
-            None => Cell::text(""),
-        }));
+        let mut row = vec![short_span(bin_ns.saturating_mul(index as u64))];
+        for value in values.iter().map(|values| values.get(index)) {
+            let shown = value.map(|value| label(AxisUnit::Count, round_to_three_digits(*value)));
+            row.push(shown.unwrap_or_default());
+        }
         table.row(row);
     }
     table

@@ -1,104 +1,102 @@
-//! The HTML page of a comparison of scenarios: of several files, `--vary` or `--suggest`.
+//! The document of a comparison of scenarios: of several files, `--vary` or `--suggest`.
 
-use rebound_batch::compare::{CompareReport, HarmTable, VariantComparison};
+use itertools::Itertools;
+use rebound_batch::compare::{CompareReport, VariantComparison};
 
-use crate::render::html::{self, Cell, Markup, Table, markup};
-use crate::render::report::commands_over_time::{self, CommandRateChartInput};
-use crate::render::report::{assets, fix, trial};
-use crate::render::text::comparison::rows::ComparisonRow;
-use crate::render::text::comparison::standings::Standings;
-use crate::render::text::comparison::variants::{
-    HEADS, best, caption, caveats, conclusion, details, discarded, instructions, recipes, rows,
-    title,
+use super::over_time::{self, ChartedRow};
+use crate::output::ReportView;
+use crate::render::document::{
+    Document, RichText, command, gap, heading, line, list, paragraph, paragraphs, title, warning,
 };
+use crate::render::text::comparison::conclusion::next_command;
+use crate::render::text::comparison::harm_table;
+use crate::render::text::comparison::harms::too_few_seeds_note;
+use crate::render::text::comparison::standings::Standings;
+use crate::render::text::comparison::variants as words;
+use crate::render::text::{fix, recipe};
 
-/// Renders the page.
-pub fn page(
+pub fn document(
+    view: ReportView,
     report: &CompareReport,
     variants: &VariantComparison,
-    harms: Option<&HarmTable>,
-) -> String {
-    let title = title(report);
-    let rows = rows(variants);
-    let caveats = caveats(report, variants);
-    let activities = (report.scenarios.iter().zip(&variants.rows).zip(&rows)).filter_map(
-        |((scenario, variant), row)| {
-            Some(CommandRateChartInput {
-                name: &row.label,
-                activity: scenario.versions.first()?.course.as_ref()?,
-                steps: &variant.steps,
-            })
-        },
-    );
-    let body = [
-        html::heading(&title, &markup!("Model {}.", report.model)),
-        Standings::of(report).map_or_else(Markup::default, render_standings),
-        harms.map_or_else(Markup::default, |harms| {
-            super::harms::table("Variant", harms)
-        }),
-        match conclusion(variants) {
-            Some(conclusion) => html::answer(&caveats, &conclusion),
-            None => html::caveats(&caveats),
-        },
-        render_table(report, &rows),
-        render_effects(report, variants),
-        how_to_apply(report, variants),
-        trial::recipes(recipes(variants)),
-        commands_over_time::section(&activities.collect::<Vec<_>>()),
-    ];
-    assets::page(&title, body, None)
+    warnings: &[Vec<String>],
+) -> Document {
+    let harms = report.tables.first();
+    if view.is_quiet {
+        return words::means(variants).into();
+    }
+
+    let mut document = title(RichText::bold(words::title(report)));
+    document += paragraphs(words::conclusion(variants)).classed("answer");
+    let standings = Standings::of(report);
+    document += standings.as_ref().map(list_standings);
+    document += harms.map(|harms| harm_table::document(view, harms));
+    if harms.is_none() || view.is_verbose {
+        document += gap()
+            + words::means(variants)
+            + gap()
+            + paragraph(words::caption(report)).classed("note");
+    }
+
+    let is_grid = standings.is_some_and(|standings| standings.is_grid);
+    if is_grid && !view.is_verbose {
+        if let Some(text) = report.scenarios.iter().find_map(next_command) {
+            document += gap() + line("Next:") + command(text).indented(2);
+        }
+        document += gap()
+            + line(
+                "--verbose prints each row's differences, and the command that repeats its run.",
+            );
+    } else {
+        for row in words::details(report, variants, view.is_verbose && view.is_terminal()) {
+            document += heading(RichText::bold(row.label));
+            document += (paragraphs(row.notes) + row.command.map(command)).indented(2);
+        }
+        document += harms
+            .and_then(too_few_seeds_note)
+            .map(|note| gap() + paragraph(note));
+    }
+    for sentence in words::discarded(variants) {
+        document += gap() + paragraph(sentence);
+    }
+
+    if let Some((label, change)) = words::best(variants) {
+        let instructions = words::instructions(report, change).into_iter();
+        document += heading(RichText::bold(format!("To apply \"{label}\"")));
+        document += instructions
+            .map(fix::instruction)
+            .collect::<Document>()
+            .indented(2);
+    }
+    document += recipe::sections(words::recipes(variants));
+
+    let caveats = words::caveats(report, variants);
+    for text in caveats.iter().chain(warnings.iter().flatten()).unique() {
+        document += gap() + warning(text);
+    }
+    document + view.is_page().then(|| charts(report, variants))
 }
 
-fn render_standings(standings: Standings) -> Markup {
-    let mut html = html::answer(&[], &standings.answer);
-    for case in standings.cases {
+fn list_standings(standings: &Standings) -> Document {
+    let mut text = paragraph(&standings.answer).classed("answer");
+    for case in &standings.cases {
         if !case.name.is_empty() {
-            html.push(markup!("<p><strong>{}</strong></p>\n", case.name));
+            text += paragraph(&case.name);
         }
-        let rows = case
-            .unbeaten
-            .iter()
-            .map(|row| markup!("<li>{}</li>\n", row));
-        html.push(markup!("<ul>\n{}</ul>\n", rows.collect::<Markup>()));
+        text += list(&case.unbeaten);
     }
-    html
+    text + gap()
 }
 
-fn render_table(report: &CompareReport, rows: &[ComparisonRow]) -> Markup {
-    let table = Table::new(&caption(report)).text("Variant").wide();
-    let mut table = table.numbers(HEADS);
-    for row in rows {
-        let cells = row.cells.iter().zip(&row.values);
-        let cells = cells.map(|(shown, value)| Cell::number(shown, *value));
-        table.row([Cell::text(&row.label)].into_iter().chain(cells));
-    }
-    table.render()
-}
-
-fn render_effects(report: &CompareReport, variants: &VariantComparison) -> Markup {
-    let mut html = Markup::default();
-    for row in details(report, variants, false) {
-        html.push(markup!("<h3>{}</h3>\n", row.label));
-        if !row.notes.is_empty() {
-            html.push(html::paragraph(&row.notes.join(" ")));
-        }
-        if let Some(command) = row.command {
-            html.push(markup!("<p>{}</p>\n", html::command(&command)));
-        }
-    }
-    html.push(html::paragraphs(&discarded(variants)));
-    if html == Markup::default() {
-        return html;
-    }
-    html::section("Effects", &html)
-}
-
-fn how_to_apply(report: &CompareReport, variants: &VariantComparison) -> Markup {
-    let Some((label, change)) = best(variants) else {
-        return Markup::default();
-    };
-    let body = instructions(report, change)
-        .into_iter()
-        .map(fix::instruction);
-    html::section(&format!("To apply \"{label}\""), &body.collect())
+fn charts(report: &CompareReport, variants: &VariantComparison) -> Document {
+    let labels = words::labels(variants);
+    let all = report.scenarios.iter().zip(&variants.rows).zip(&labels);
+    let inputs = all.filter_map(|((scenario, variant), label)| {
+        Some(ChartedRow {
+            name: label,
+            activity: scenario.versions.first()?.course.as_ref()?,
+            steps: &variant.steps,
+        })
+    });
+    heading("Over time") + over_time::panels("Variants", &inputs.collect_vec())
 }

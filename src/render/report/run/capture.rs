@@ -17,9 +17,11 @@ use super::logs::RunLogs;
 use crate::exit::Failure;
 use crate::render::chart::ChartCollector;
 use crate::render::diagram::{self, DiagramClientPicker, StoryDiagram};
+use crate::render::document::Document;
 use crate::render::focus;
 use crate::render::report::command_line;
-use crate::render::text::summary::{Abbreviations, warnings};
+use crate::render::text::run::RunOutputExtras;
+use crate::render::text::summary::{Abbreviations, model_limits, warnings};
 use rebound_batch::verify::RunSpec;
 
 /// Everything that a run's page shows.
@@ -33,17 +35,20 @@ pub struct RunPageData {
 }
 
 impl RunPageData {
-    /// Returns the means to shorten the times and the host names in a sentence.
-    pub fn abbreviations(&self) -> Abbreviations {
-        let details = self.details.as_ref();
-        details
-            .map(|details| details.names.clone())
-            .unwrap_or_default()
-    }
-
-    /// Shortens the times and the host names in a sentence.
-    pub fn shorten(&self, sentence: &str) -> String {
-        self.abbreviations().apply(sentence)
+    /// Returns the parts of the run's document that its report does not determine.
+    pub fn context(&self) -> RunOutputExtras<'_> {
+        let mut context = RunOutputExtras {
+            explanation: self.explanation.clone(),
+            ..RunOutputExtras::default()
+        };
+        if let Ok(details) = &self.details {
+            context.keep.clone_from(&details.keep);
+            context.hazard = details.hazard;
+            context.warnings = &details.warnings;
+            context.first_warning.clone_from(&details.model_warning);
+            context.names = details.names.clone();
+        }
+        context
     }
 }
 
@@ -55,6 +60,8 @@ pub struct RunPageDetails {
     pub source: Option<String>,
     /// Warnings about the scenario and its presets.
     pub warnings: Vec<String>,
+    /// The one of `warnings` that limits the verdict.
+    pub model_warning: Option<String>,
     /// The sequence diagram of the worst-affected client.
     pub story: StoryDiagram,
     /// The timeline of the whole run.
@@ -68,6 +75,8 @@ pub struct RunPageDetails {
     pub hazard: Option<&'static str>,
     /// The command that keeps the run as a regression seed.
     pub keep: Option<String>,
+    /// The command to try next, with its heading.
+    pub next: Option<Document>,
     pub names: Abbreviations,
 }
 
@@ -103,6 +112,7 @@ pub fn capture_with_focus(
         description: case.plan.document.description.clone(),
         source: case.plan.document.source.clone(),
         warnings: warnings::of_run(case, None, &report),
+        model_warning: model_limits::warning(&case.plan, &[case.version]),
         story: diagram::story(case, client, focus.as_ref(), &report)?,
         timeline: with_main_finding(case, sink.builder.finish(&report), &report, focus.as_ref())?,
         focus,
@@ -110,6 +120,10 @@ pub fn capture_with_focus(
         chart,
         hazard: recognize_hazard(case, &report)?,
         keep: command_line::to_keep(case, &report),
+        next: match case.schedule {
+            Some(_) => None,
+            None => command_line::after_run(case, &report, &case.replay()),
+        },
         names: Abbreviations::of(&case.plan),
     };
     Ok(RunPageData {

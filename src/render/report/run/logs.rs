@@ -5,7 +5,7 @@ use rebound_net::HostId;
 use rebound_sim::scenario::{DisplayNames, Plan, escape};
 use rebound_view::{StoryFilter, StoryLine, journal};
 
-use crate::render::html::{Cell, Markup, Table, markup};
+use crate::render::document::{Document, Table, heading, paragraph};
 use crate::render::text::format::{count, instant};
 
 /// A section shows this many lines. `rebound replay --kind log` prints all of them.
@@ -44,20 +44,17 @@ impl RunLogs {
     }
 
     /// Returns the sections that have any lines.
-    pub fn section(&self) -> Markup {
+    pub fn section(&self) -> Document {
         if !self.machine.is_empty() {
             return self.machine_section();
         }
 
-        markup!(
-            "{}{}",
-            self.programs.section("output", "Program output", "program"),
-            self.servers.section("logs", "Server logs", "server")
-        )
+        self.programs.section("Program output", "program")
+            + self.servers.section("Server logs", "server")
     }
 
     /// A test's failure is usually near its end, so a long run loses its first lines.
-    fn machine_section(&self) -> Markup {
+    fn machine_section(&self) -> Document {
         let mut lines = self.machine.clone();
         lines.sort_by_key(|(at, ..)| *at);
 
@@ -66,7 +63,7 @@ impl RunLogs {
             lines: lines.split_off(omitted),
             omitted: omitted as u64,
         };
-        table.section("output", "Output, logs, commands and delays", "process")
+        table.section("Output, logs, commands and delays", "process")
     }
 }
 
@@ -87,31 +84,18 @@ impl LogTable {
         }
     }
 
-    fn section(&self, id: &str, heading: &str, source_column: &str) -> Markup {
+    fn section(&self, title: &str, source_column: &str) -> Document {
         if self.lines.is_empty() {
-            return Markup::default();
+            return Document::default();
         }
-        let mut table = Table::new("Log lines, in order of virtual time")
-            .number("time")
-            .text(source_column)
-            .text("line");
+        let table = Table::new("Log lines, in order of virtual time").number("time");
+        let mut table = table.texts([source_column, "line"]);
         for (at, source, text) in &self.lines {
-            let time = Cell::number(&instant(at.nanos()), at.nanos() as f64);
-            table.row(vec![time, Cell::text(source), Cell::text(text)]);
+            table.row([&instant(at.nanos()), source, text]);
         }
-        let omitted = match self.omitted {
-            0 => Markup::default(),
-            more => markup!(
-                "<p class=\"note\">{} did not fit. <code>rebound replay</code> prints all.</p>\n",
-                count(more, "more line")
-            ),
-        };
-        markup!(
-            "<section id=\"{}\">\n<h2>{}</h2>\n{}{}</section>\n",
-            id,
-            heading,
-            table.render(),
-            omitted
-        )
+
+        let omitted = count(self.omitted, "more line");
+        let note = format!("{omitted} did not fit. `rebound replay` prints all.");
+        heading(title) + table + (self.omitted > 0).then(|| paragraph(note).classed("note"))
     }
 }

@@ -1,65 +1,45 @@
-//! The first screen of a run's page: the failure, the key figures and the chart.
+//! The opening of a run's page: the harm, its cause and its fix, the key figures and the pictures.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use maud::html;
 use rebound_sim::results::CheckId;
+use rebound_sim::scenario::escape;
 
+use super::VIEW;
 use super::capture::RunPageData;
+use crate::render::diagram::StoryDiagram;
+use crate::render::document::{Document, figure};
 use crate::render::html::chart::run_figure;
-use crate::render::html::{self, Markup, markup};
-use crate::render::text::audit::hazard_sentence;
-use crate::render::text::format::{RunOrSweepMetrics, affected_suffix, grouped, short_span};
-use crate::render::text::summary::{SummaryOpening, outages};
+use crate::render::text::format::{RunOrSweepMetrics, grouped, short_span};
+use crate::render::text::run::{add_causes, add_remarks};
+use crate::render::text::summary::{OneScreenReport, outages};
 
-/// Renders the main finding, the impact, any known hazard, the key figures and the chart.
-pub fn render(run: &RunPageData) -> Markup {
-    let opening = SummaryOpening::of_run(&run.report, &run.explanation);
+/// Returns what a terminal prints first, and then the key figures, the chart and the warnings.
+pub fn render(run: &RunPageData) -> Document {
+    let context = run.context();
+    let mut causes = OneScreenReport::default();
+    add_causes(&mut causes, VIEW.brief(), &run.report, &context);
+    let mut overview = causes.render(VIEW.brief()) + key_figures(run);
 
-    // The impact begins with the totals of these checks, which say more than one example.
-    let counted = [
-        CheckId::LostWrite,
-        CheckId::DuplicateWrite,
-        CheckId::Bounce,
-        CheckId::ErrorSurfaced,
-    ];
-    let failure =
-        rebound_view::main_finding(&run.report).filter(|finding| !counted.contains(&finding.check));
-    let failure = failure.map(|finding| {
-        markup!(
-            "<p class=\"failure\">{}{}: {}</p>\n",
-            finding.check.name(),
-            affected_suffix(finding),
-            html::prose(&run.abbreviations().explanation(finding))
-        )
-    });
+    if let Ok(details) = &run.details
+        && !details.chart.is_empty()
+    {
+        let caption = if run.report.traffic.is_empty() {
+            "Faults are shaded."
+        } else {
+            "Faults are shaded. Calls that fail inside a program are not drawn."
+        };
+        overview += run_figure(&details.chart, "The run over time", caption);
+    }
 
-    let details = run.details.as_ref().ok();
-    let hazard = details
-        .and_then(|details| details.hazard)
-        .map(|title| markup!("<p class=\"about\">{}</p>\n", hazard_sentence(title)));
-    let chart = details
-        .map(|details| &details.chart)
-        .filter(|chart| !chart.is_empty());
-    let chart = chart.map(|chart| {
-        let limit = (!run.report.traffic.is_empty())
-            .then_some(" Calls that fail inside a program are not drawn.");
-        run_figure(
-            chart,
-            "The run over time",
-            markup!("Faults are shaded.{}", limit),
-        )
-    });
-
-    markup!(
-        "{}{}{}{}{}",
-        failure,
-        html::answer(&opening.caveats, &run.shorten(&opening.impact)),
-        hazard,
-        key_figures(run),
-        chart
-    )
+    let mut remarks = OneScreenReport::default();
+    add_remarks(&mut remarks, VIEW, &run.report, &context);
+    overview + remarks.render(VIEW)
 }
 
 /// Renders the tiles with the main figures, unless the run had no commands or was not simulated.
-fn key_figures(run: &RunPageData) -> Option<Markup> {
+fn key_figures(run: &RunPageData) -> Option<Document> {
     let report = &run.report;
     if report.commands.issued == 0 || report.causes.contains_key(CheckId::NotSimulated.name()) {
         return None;
@@ -99,15 +79,33 @@ fn key_figures(run: &RunPageData) -> Option<Markup> {
         figures.push(("longest outage", Some(format!("{bound}{length}"))));
     }
 
-    let figures = figures.iter().map(|(name, value)| {
-        markup!(
-            "<div><dt>{}</dt><dd>{}</dd></div>\n",
-            name,
-            value.as_deref().unwrap_or("unknown")
-        )
-    });
-    Some(markup!(
-        "<dl class=\"key-figures\">\n{}</dl>\n",
-        figures.collect::<Markup>()
-    ))
+    Some(figure(html! {
+        dl.key-figures { @for (name, value) in figures {
+            div { dt { (name) } dd { (value.as_deref().unwrap_or("unknown")) } }
+        } }
+    }))
+}
+
+/// Renders the sequence diagram as an `<img>`, which isolates its styles from the page's.
+pub fn story(story: &StoryDiagram) -> Document {
+    let name = escape(story.client.as_deref().unwrap_or("the servers"));
+    let name = format!("What happened to {name}");
+    let image = |label: &str, svg: &str| {
+        html! {
+            div.scroll tabindex="0" role="group" aria-label=(label) {
+                img alt={ (label) ", as a sequence diagram. The event list below has it as text." }
+                    src={ "data:image/svg+xml;base64," (STANDARD.encode(svg)) };
+            }
+        }
+    };
+
+    figure(html! {
+        figure.story {
+            figcaption { (name) }
+            (image(&name, &story.main))
+            @if let Some(svg) = &story.earlier {
+                details { summary { "Earlier events" } (image(&format!("{name} earlier"), svg)) }
+            }
+        }
+    })
 }

@@ -6,15 +6,14 @@ use rebound_batch::verify::RunSpec;
 use rebound_view::{RunDivergence, TimeWindow, Timeline, TimelineEventText};
 
 use super::capture::{RunPageData, capture_with_focus, verify_reproduces};
-use super::{
-    bounced_clients, labelled_metrics, overview, scenario_section, summary, timeline,
-    timeline_fragment,
-};
+use super::{figures, overview, scenario_section, timeline};
 use crate::exit::Failure;
 use crate::render::diagram::story;
+use crate::render::document::{Document, RichText, command, heading, list, paragraph, title};
 use crate::render::focus;
-use crate::render::html::{self, Cell, Markup, Table, command, markup};
-use crate::render::text::format::instant;
+use crate::render::html::HtmlPage;
+use crate::render::text::format::{instant, timeline_fragment};
+use crate::render::text::summary::bounces;
 
 /// Runs of one scenario and seed, in the order of their behaviours.
 pub struct SideBySideRuns {
@@ -55,89 +54,61 @@ impl SideBySideRuns {
     }
 }
 
-/// Renders the page.
-pub fn page(side_by_side: &SideBySideRuns) -> String {
-    let runs = &side_by_side.runs;
+pub fn page(SideBySideRuns { runs, replays }: &SideBySideRuns) -> HtmlPage {
     let names = runs.iter().map(|run| run.report.version.as_str());
-    let of = &runs[0].report;
+    let first = &runs[0];
     let all = names.clone().join(" and ");
-    let title = format!("{}, seed {}, under {all}", of.scenario, of.seed);
-    let details = || runs.iter().filter_map(|run| run.details.as_ref().ok());
-    let timelines = names.zip(details().map(|details| &details.timeline));
-    let sections = runs.iter().map(version_section).collect::<Markup>();
-    let warnings = details()
-        .flat_map(|details| details.warnings.clone())
-        .unique()
-        .collect_vec();
-    let body = [
-        Markup::fixed("<a class=\"skip\" href=\"#detail\">To the diagrams</a>\n"),
-        html::heading(
-            &title,
-            &markup!("The same scenario and seed under each version."),
-        ),
-        html::caveats(&warnings),
-        details().next().map(scenario_section).unwrap_or_default(),
-        markup!("<div class=\"runs\">\n{}</div>\n", sections),
-        render_divergences(runs),
-        timeline::section(runs[0].details.as_ref().map(|details| &details.timeline)),
-        metrics_section(side_by_side),
-    ];
-    timeline::page(&title, body, timelines)
+    let name = format!(
+        "{}, seed {}, under {all}",
+        first.report.scenario, first.report.seed
+    );
+
+    let sections = runs
+        .iter()
+        .zip(replays)
+        .map(|(run, replay)| version_section(run, replay));
+    let mut body = timeline::skip_link() + title(&name);
+    body += sections.collect::<Document>().classed("runs");
+    body += first.details.as_ref().ok().map(scenario_section);
+
+    body += heading("Where the runs diverge");
+    for other in &runs[1..] {
+        body += divergence(first, other);
+    }
+    body += timeline::section(first);
+    timeline::page(name, body, names.zip(runs.iter().filter_map(timeline_of)))
 }
 
-/// Renders the findings and the sequence diagram of one behaviour.
-fn version_section(run: &RunPageData) -> Markup {
+/// Returns the findings, the pictures and the figures of one behaviour.
+fn version_section(run: &RunPageData, replay: &str) -> Document {
     let report = &run.report;
-    let story = run
-        .details
-        .as_ref()
-        .map(|details| summary::story(&details.story));
-    markup!(
-        "<section>\n<h2>Under {0}: <span class=\"verdict {1}\">{1}</span></h2>\n{2}{3}{4}{5}</section>\n",
-        report.version,
-        report.verdict.name(),
-        overview::render(run),
-        summary::causes(run),
-        story.unwrap_or_default(),
-        bounced_clients::table(run)
-    )
+    let verdict = RichText::verdict(report.verdict, report.verdict.name());
+    let details = run.details.as_ref().ok();
+
+    let mut section = heading(RichText::from(format!("Under {}: ", report.version)) + verdict);
+    section += overview::render(run) + command(replay);
+    section += details.map(|details| overview::story(&details.story));
+    section += bounces::table(report, details.is_some());
+    (section + figures(run).folded("Figures and hashes")).classed("run")
 }
 
-/// Renders the point at which each run diverges from the first.
-fn render_divergences(runs: &[RunPageData]) -> Markup {
-    let (first, others) = runs.split_first().expect("there are several");
-    let diverged = others.iter().map(|other| {
-        let divergence = RunDivergence::find(timeline_of(first)?, timeline_of(other)?);
-        Some(match divergence {
-            None => markup!(
-                "<p>The runs under {} and {} are identical.</p>\n",
-                other.report.version,
-                first.report.version
-            ),
-            Some(divergence) => {
-                let item = |run: &RunPageData, event| {
-                    let next = describe_next(event, divergence.at);
-                    markup!("<li>under {}, {}</li>\n", run.report.version, next)
-                };
-                markup!(
-                    "<p>Until <a href=\"{}\">{}</a> the runs are identical under {} and {}. \
-                     Then:</p>\n\
-                     <ul>\n{}{}</ul>\n",
-                    timeline_fragment(divergence.at, None),
-                    instant(divergence.at),
-                    first.report.version,
-                    other.report.version,
-                    item(first, divergence.one.as_ref()),
-                    item(other, divergence.other.as_ref())
-                )
-            }
-        })
-    });
+/// Describes the point at which `other` diverges from the `first` run.
+fn divergence(first: &RunPageData, other: &RunPageData) -> Option<Document> {
+    let versions = format!("{} and {}", first.report.version, other.report.version);
+    let Some(divergence) = RunDivergence::find(timeline_of(first)?, timeline_of(other)?) else {
+        return Some(paragraph(format!(
+            "The runs under {versions} are identical."
+        )));
+    };
 
-    markup!(
-        "<section>\n<h2 id=\"parting\">Where the runs diverge</h2>\n{}</section>\n",
-        diverged.flatten().collect::<Markup>()
-    )
+    let at = divergence.at;
+    let link = RichText::from(instant(at)).linked_to(&timeline_fragment(at, None));
+    let rest = format!(" the runs are identical under {versions}. Then:");
+    let events = [
+        describe_next(first, divergence.one.as_ref(), at),
+        describe_next(other, divergence.other.as_ref(), at),
+    ];
+    Some(paragraph(RichText::from("Until ") + link + rest) + list(events))
 }
 
 fn timeline_of(run: &RunPageData) -> Option<&Timeline> {
@@ -145,47 +116,15 @@ fn timeline_of(run: &RunPageData) -> Option<&Timeline> {
 }
 
 /// Describes a run's first event after it diverges at `at`.
-fn describe_next(event: Option<&TimelineEventText>, at: u64) -> Markup {
-    match event {
-        None => markup!("nothing more happens."),
-        Some(event) if event.at == at => markup!(
-            "<strong>{}</strong> {}.",
-            event.who,
-            html::prose(&event.what)
-        ),
-        Some(TimelineEventText { at, who, what }) => {
-            markup!(
-                "<strong>{}</strong> {}, at {}.",
-                who,
-                html::prose(what),
-                instant(*at)
-            )
-        }
-    }
-}
-
-/// Renders the metrics of all runs in columns, and their replay commands.
-fn metrics_section(SideBySideRuns { runs, replays }: &SideBySideRuns) -> Markup {
-    let names = runs.iter().map(|run| &*run.report.version);
-    let mut table = names.fold(Table::new("Figures").text("Figure"), Table::text);
-    let mut columns: Vec<_> = runs
-        .iter()
-        .map(|run| labelled_metrics(run).into_iter())
-        .collect();
-    while let Some(cells) = columns
-        .iter_mut()
-        .map(Iterator::next)
-        .collect::<Option<Vec<_>>>()
-    {
-        let mut row = vec![Cell::text(cells[0].0)];
-        row.extend(cells.into_iter().map(|(_, value)| Cell::html(value)));
-        table.row(row);
-    }
-    let replays = replays.iter();
-    let replays = replays.map(|replay| markup!("<p>{}</p>\n", command(replay)));
-    markup!(
-        "<section>\n<h2 id=\"figures\">Figures</h2>\n{}{}</section>\n",
-        table.render(),
-        replays.collect::<Markup>()
-    )
+fn describe_next(run: &RunPageData, event: Option<&TimelineEventText>, at: u64) -> RichText {
+    let under = RichText::from(format!("under {}, ", run.report.version));
+    let Some(event) = event else {
+        return under + "nothing more happens.";
+    };
+    let end = if event.at == at {
+        ".".to_owned()
+    } else {
+        format!(", at {}.", instant(event.at))
+    };
+    under + RichText::bold(&event.who) + format!(" {}{end}", event.what)
 }

@@ -6,17 +6,19 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::write::ZlibEncoder;
+use maud::{PreEscaped, html};
 use rebound_view::Timeline;
 
-use crate::render::html::{HtmlPage, Markup, markup};
-use crate::render::report::assets;
+use super::capture::RunPageData;
+use crate::render::document::{Document, figure, paragraph};
+use crate::render::html::HtmlPage;
 use crate::render::text::format::{grouped, instant};
 
 /// The timeline's style sheet.
 const STYLE: &str = include_str!("assets/run.css");
 
 /// The timeline's scripts, in dependency order.
-const SCRIPTS: [&str; 11] = [
+const SCRIPT: &str = concat!(
     include_str!("assets/time.js"),
     include_str!("assets/decode.js"),
     include_str!("assets/lanes.js"),
@@ -28,60 +30,71 @@ const SCRIPTS: [&str; 11] = [
     include_str!("assets/load.js"),
     include_str!("assets/beside.js"),
     include_str!("assets/main.js"),
-];
+);
 
-/// Renders the section, or the reason that there is no timeline.
-pub fn section(timeline: Result<&Timeline, &String>) -> Markup {
-    match timeline {
-        Ok(timeline) => {
-            let left_out = match timeline.left_out {
-                0 if timeline.window.from == 0 => Markup::default(),
-                0 => markup!(
-                    "<p class=\"note\">The diagram has {} events from {} on. Select an earlier part \
-                     with --from.</p>\n",
-                    grouped(u64::from(timeline.events.len())),
-                    instant(timeline.window.from)
-                ),
-                omitted => markup!(
-                    "<p class=\"note\">The diagram has {} events from {} on. {} more did not fit: \
-                     select another part with --from and --until.</p>\n",
-                    grouped(u64::from(timeline.events.len())),
-                    instant(timeline.window.from),
-                    grouped(omitted)
-                ),
-            };
-
-            markup!(
-                "<p class=\"note\" id=\"no-diagram\" hidden></p>\n\
-                 <noscript><p class=\"note\">The diagram needs scripts. Findings and figures are \
-                 below.</p></noscript>\n<details>\n\
-                 <summary id=\"detail\">Step through the events</summary>\n{}{}</details>\n",
-                Markup::fixed(include_str!("assets/diagram.html")),
-                left_out
-            )
-        }
-        Err(why) => markup!("<p class=\"note\">No diagram: {}</p>\n", why),
-    }
+/// Renders the link with which a keyboard skips to the timeline.
+pub fn skip_link() -> Document {
+    figure(html! { a.skip href="#detail" { "To the diagram" } })
 }
 
-/// Renders a page whose scripts draw `timelines`, each under the name of its behaviour.
+/// Renders the section, or the reason that there is no timeline.
+pub fn section(run: &RunPageData) -> Document {
+    let note = |text: String| paragraph(text).classed("note");
+    let details = match &run.details {
+        Ok(details) => details,
+        Err(why) => return note(format!("No diagram: {why}")),
+    };
+
+    let timeline = &details.timeline;
+    let events = grouped(u64::from(timeline.events.len()));
+    let extent = format!(
+        "The diagram has {events} events from {} on.",
+        instant(timeline.window.from)
+    );
+    let mut notes = match timeline.left_out {
+        0 if timeline.window.from == 0 => Document::default(),
+        0 => note(format!("{extent} Select an earlier part with --from.")),
+        omitted => note(format!(
+            "{extent} {} more did not fit: select another part with --from and --until.",
+            grouped(omitted)
+        )),
+    };
+    if let Some(focus) = &details.focus {
+        notes += note(format!(
+            "{} share one lane, and their similar events one row. `rebound replay` with \
+             `--node NAME` shows one of them.",
+            focus.name_others()
+        ));
+    }
+
+    figure(html! {
+        p.note id="no-diagram" hidden {}
+        noscript { p.note { "The diagram needs scripts. Findings and figures are below." } }
+        details {
+            summary id="detail" { "Step through the events" }
+            (PreEscaped(include_str!("assets/diagram.html")))
+            (notes.html())
+        }
+    })
+}
+
+/// Returns a page whose scripts draw `timelines`, each under the name of its behaviour.
 pub fn page<'a>(
-    title: &str,
-    body: impl IntoIterator<Item = Markup>,
+    title: String,
+    body: Document,
     timelines: impl Iterator<Item = (&'a str, &'a Timeline)>,
-) -> String {
+) -> HtmlPage {
     let packed = timelines.map(|(name, timeline)| [name.to_owned(), pack(timeline)]);
     let packed: Vec<_> = packed.collect();
     let data = (!packed.is_empty()).then(|| serde_json::json!({ "pictures": packed }).to_string());
-    let scripts = data.as_ref().map_or(&[][..], |_| &SCRIPTS);
-    let page = HtmlPage {
+    HtmlPage {
         title,
-        body: body.into_iter().collect(),
+        body,
+        metadata: None,
+        style: STYLE,
+        script: data.as_ref().map_or("", |_| SCRIPT),
         data,
-        styles: &[assets::STYLES, &[STYLE]].concat(),
-        scripts: &[assets::SCRIPTS, scripts].concat(),
-    };
-    page.render()
+    }
 }
 
 /// Encodes a timeline as JSON, then zlib, then base64.

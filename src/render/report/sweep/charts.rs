@@ -1,43 +1,45 @@
 //! The charts of a sweep's HTML report: verdicts, redirect chains, outages and a heat map.
 
 use itertools::Itertools;
+use maud::html;
 use rebound_sim::results::{
     HeatMapRow, HistogramBucket, RedirectHeatMap, SweepDetailReport, SweepReport,
 };
 use rebound_sim::scenario::shell_word;
 use serde::Serialize;
 
-use super::summary::replay_line;
+use crate::render::document::{
+    Cell, Document, Table, command, figure, heading, line, next_command,
+};
 use crate::render::html::chart::{
     AxisUnit, BarSegment, ChartFigure, HeatMapData, HistogramAxes, HistogramSeries, heat_map,
-    histogram, range, share_bar,
+    histogram, legend, range, share_bar,
 };
-use crate::render::html::{self, Cell, Markup, Table, command, markup};
-use crate::render::text::format::{grouped, share, short_span};
+use crate::render::report::command_line::{for_seed_of, scenario_of};
+use crate::render::text::format::{grouped, share, short_span, version_options};
 
 /// Renders the bar of runs by verdict.
-pub fn verdicts(report: &SweepReport) -> Markup {
+pub fn verdicts(report: &SweepReport) -> Document {
     let verdicts = &report.verdicts;
     let part = |class, count| BarSegment {
         name: class,
         class,
         count,
     };
-    let bar = share_bar(
+    share_bar(
         "Runs by verdict",
         &[
             part("clean", verdicts.clean),
             part("flagged", verdicts.flagged),
             part("inconclusive", verdicts.inconclusive),
         ],
-    );
-    html::section("Verdicts", &bar)
+    )
 }
 
 /// Renders the histogram of commands by number of redirects and bounces.
-pub fn chains(report: &SweepReport) -> Markup {
+pub fn chains(report: &SweepReport) -> Document {
     if report.hops.total == 0 {
-        return Markup::default();
+        return Document::default();
     }
 
     let (name, x_label, caption, kinds) = match &report.detail {
@@ -66,17 +68,17 @@ pub fn chains(report: &SweepReport) -> Markup {
         y_label: "commands",
     };
     let figure = histogram_figure(name, caption, axes, &kinds);
-    html::section("Redirects per command", &figure)
+    heading("Redirects per command") + figure
 }
 
 /// Renders the histogram of clients by their longest outage.
-pub fn outages(report: &SweepReport, detail: &SweepDetailReport) -> Markup {
+pub fn outages(report: &SweepReport, detail: &SweepDetailReport) -> Document {
     let mut services = report
         .groups
         .iter()
         .flat_map(|group| [group.reads, group.writes]);
     if services.all(|service| service.clients_with_outage == 0) {
-        return Markup::default();
+        return Document::default();
     }
 
     let kinds = [
@@ -92,7 +94,7 @@ pub fn outages(report: &SweepReport, detail: &SweepDetailReport) -> Markup {
                    went unserved: from the first that was redirected, postponed, refused or lost \
                    to the next that was served.";
     let figure = histogram_figure("Longest outage per client", caption, axes, &kinds);
-    html::section("Unavailability", &figure)
+    heading("Unavailability") + figure
 }
 
 /// Renders a histogram figure. Each series is a name, a CSS class and its bins.
@@ -101,7 +103,7 @@ fn histogram_figure(
     caption: &str,
     axes: HistogramAxes<'_>,
     kinds: &[(&str, &str, Vec<HistogramBucket>)],
-) -> Markup {
+) -> Document {
     let head = match axes.unit {
         AxisUnit::Nanos => "Outage",
         AxisUnit::Count => "Redirects",
@@ -114,7 +116,7 @@ fn histogram_figure(
     let bins = kinds.iter().flat_map(|(_, _, bins)| bins);
     for (from, to) in bins.map(|bin| (bin.from, bin.to)).sorted().dedup() {
         let column = HistogramBucket { from, to, count: 0 };
-        let mut row = vec![Cell::text(&range(axes.unit, &column))];
+        let mut row = vec![Cell::from(range(axes.unit, &column))];
         for (_, _, columns) in kinds {
             let found = columns.iter().find(|column| column.from == from);
             let count = found.map_or(0, |column| column.count);
@@ -122,18 +124,6 @@ fn histogram_figure(
         }
         table.row(row);
     }
-
-    let legend: Markup = kinds
-        .iter()
-        .map(|(name, class, _)| {
-            markup!(
-                "<span class=\"key\"><span class=\"swatch {}\" aria-hidden=\"true\"></span>\
-                 {}</span> ",
-                class,
-                name
-            )
-        })
-        .collect();
 
     // A bar for the commands without a bounce would look like the most bounces.
     let is_drawn = |bin: &HistogramBucket| bin.from > 0 || axes.unit == AxisUnit::Nanos;
@@ -147,8 +137,9 @@ fn histogram_figure(
     });
     let series: Vec<HistogramSeries<'_>> = series.collect();
 
-    let caption = markup!("{} {}", caption, legend);
-    ChartFigure::new(name, caption, &table).render(|width| histogram(width, axes, &series))
+    let mut figure = ChartFigure::new(name, caption, table);
+    figure.below = legend(kinds.iter().map(|(name, class, _)| (*class, line(name))));
+    figure.render(|width| histogram(width, axes, &series))
 }
 
 fn histogram_bins(buckets: &[HistogramBucket]) -> Vec<HistogramBucket> {
@@ -177,19 +168,16 @@ fn from_histogram(report: &SweepReport) -> Vec<HistogramBucket> {
 }
 
 /// Renders a note on how to get the charts that need `--detail`.
-pub fn without_detail(report: &SweepReport) -> Markup {
-    markup!(
-        "<section>\n<h2>Unavailability, and redirects over time</h2>\n<p class=\"note\">This \
-         report has neither the distribution of outages nor the times of redirects. To get \
-         them, run {} or sweep with \
-         <code>--detail</code>.</p>\n</section>\n",
-        command(&format!(
-            "rebound report {} --seeds {} {}",
-            crate::render::report::command_line::scenario_of(report),
-            shell_word(&report.seeds.to_string()),
-            crate::render::text::format::version_options(&report.version)
-        ))
-    )
+pub fn without_detail(report: &SweepReport) -> Document {
+    let words = "This report has neither the distribution of outages nor the times of redirects. To \
+                 get them, sweep with `--detail`, or run:";
+    let line = format!(
+        "rebound report {} --seeds {} {}",
+        scenario_of(report),
+        shell_word(&report.seeds.to_string()),
+        version_options(&report.version)
+    );
+    heading("Unavailability, and redirects over time") + next_command(words, line)
 }
 
 /// The data for the heat map's script.
@@ -206,7 +194,7 @@ pub fn map_data(report: &SweepReport, map: &RedirectHeatMap) -> Option<String> {
     let stories = map
         .rows
         .iter()
-        .map(|row| replay_line(report, worst_seed(row)));
+        .map(|row| for_seed_of("replay", report, worst_seed(row)));
     let stories = stories.collect();
     serde_json::to_string(&HeatMapScriptData { map, stories }).ok()
 }
@@ -220,13 +208,13 @@ fn worst_seed(row: &HeatMapRow) -> &str {
 }
 
 /// Renders the heat map of redirects by seed and time.
-pub fn redirects(map: &RedirectHeatMap) -> Markup {
+pub fn redirects(map: &RedirectHeatMap) -> Document {
     let has_redirects = map
         .rows
         .iter()
         .any(|row| row.redirects.iter().any(|count| *count > 0));
     if !has_redirects {
-        return Markup::default();
+        return Document::default();
     }
 
     let per_row = map.seeds_per_row.max(1);
@@ -261,29 +249,27 @@ pub fn redirects(map: &RedirectHeatMap) -> Markup {
             ", of the row's seed with the most redirects",
         ),
     };
-    let caption = markup!(
-        "Redirects in each {} of virtual time, per run; {}. Point at the map, or move through \
+    let caption = format!(
+        "Redirects in each {} of virtual time, per run; {each}. Point at the map, or move through \
          it with the arrow keys; a click or Enter shows the command that replays the run from \
-         there{}. <output class=\"readout\"></output>",
-        short_span(map.column_ns),
-        each,
-        which_seed
+         there{which_seed}.",
+        short_span(map.column_ns)
     );
 
-    let mut figure = ChartFigure::new("Redirects by seed and time", caption, &table);
-    figure.id = Some("heat");
-    figure.below = markup!(
-        "<p class=\"story no-print\" aria-live=\"polite\" hidden>{}</p>\n",
-        command("")
-    );
+    let mut chart = ChartFigure::new("Redirects by seed and time", &caption, table);
+    chart.id = Some("heat");
+    chart.below = figure(html! {
+        output.readout {}
+        div.story.no-print aria-live="polite" hidden { (command("").html()) }
+    });
     let data = HeatMapData {
         rows: &rows,
         slots: &slots,
         cell_ns: map.column_ns.max(1),
         row_name: "seed",
     };
-    let figure = figure.render(|width| heat_map(width, &data));
-    html::section("Redirects over time", &figure)
+    let map = chart.render(|width| heat_map(width, &data));
+    heading("Redirects over time") + map
 }
 
 /// Parses a seed leniently, since the report may have been edited.
@@ -330,8 +316,8 @@ fn rows_as_table(map: &RedirectHeatMap) -> Table {
             Cell::number(&row.from, parse_seed(&row.from) as f64),
             Cell::count(row.runs),
             Cell::count(sum),
-            Cell::text(&when),
-            Cell::text(&most),
+            Cell::from(when),
+            Cell::from(most),
             Cell::number(worst_seed(row), parse_seed(worst_seed(row)) as f64),
         ]);
     }

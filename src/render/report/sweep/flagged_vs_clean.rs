@@ -4,7 +4,7 @@ use rebound_batch::compare::Metric;
 use rebound_engine::CompactSort;
 use rebound_sim::results::{FlaggedCleanContrast, SweepReport};
 
-use crate::render::html::{self, Cell, Markup, Table, markup};
+use crate::render::document::{Document, Table, heading, paragraph};
 use crate::render::text::comparison::rows;
 use crate::render::text::format::grouped;
 
@@ -17,11 +17,11 @@ const MIN_EFFECT_SIZE: f64 = 0.75;
 
 /// Renders the section. It is empty unless the report has the data, which needs both flagged and
 /// clean runs.
-pub fn section(report: &SweepReport) -> Markup {
+pub fn section(report: &SweepReport) -> Document {
     let detail = report.detail.as_ref();
     let figures = detail.map_or(&[][..], |detail| &detail.apart[..]);
     if figures.is_empty() {
-        return Markup::default();
+        return Document::default();
     }
 
     let flagged = report.verdicts.flagged;
@@ -43,12 +43,10 @@ pub fn section(report: &SweepReport) -> Markup {
 
     let flagged = grouped(flagged);
     let clean = grouped(clean);
-    let mut html = Markup::default();
+    let mut section = heading("How flagged runs differ");
     if clear.is_empty() {
-        html.push(markup!(
-            "<p>No figure clearly differs between {} flagged and {} clean runs.</p>\n",
-            flagged,
-            clean
+        section += paragraph(format!(
+            "No figure clearly differs between {flagged} flagged and {clean} clean runs."
         ));
     } else {
         let mut table = Table::new("Figures that clearly differ, the clearest first")
@@ -57,30 +55,30 @@ pub fn section(report: &SweepReport) -> Markup {
             .number(&format!("Median of {clean} clean"))
             .text("A flagged run has");
         for (metric, figure, share) in &clear {
-            table.row(vec![
-                Cell::text(metric.words()),
-                median_cell(*metric, figure.flagged_p50),
-                median_cell(*metric, figure.clean_p50),
-                Cell::text(&describe_effect_size(*share)),
+            table.row([
+                metric.words(),
+                &rows::value(metric.unit(), figure.flagged_p50),
+                &rows::value(metric.unit(), figure.clean_p50),
+                &describe_effect_size(*share),
             ]);
         }
-        html.push(table.render());
+        section += table;
     }
-    html.push(render_note());
-    html::section("How flagged runs differ", &html)
+    section + render_note()
 }
 
 /// Renders the list of compared metrics.
-fn render_note() -> Markup {
+fn render_note() -> Document {
     let compared = Metric::ALL
         .into_iter()
         .filter(|metric| !is_checked(*metric));
     let compared: Vec<&str> = compared.map(Metric::words).collect();
-    markup!(
-        "<p class=\"note\">This compares {}, but not what the checks count. A difference shows \
-         correlation, not cause. <code>rebound cause</code> finds the root cause of one run.</p>\n",
+    let note = format!(
+        "This compares {}, but not what the checks count. A difference shows correlation, not \
+         cause. `rebound cause` finds the root cause of one run.",
         compared.join(", "),
-    )
+    );
+    paragraph(note).classed("note")
 }
 
 /// Returns the share of pairs in which the flagged run is higher, if the difference is significant
@@ -108,10 +106,6 @@ const fn is_checked(metric: Metric) -> bool {
             | Metric::FullResyncs
             | Metric::PartialResyncs
     )
-}
-
-fn median_cell(metric: Metric, value: u64) -> Cell {
-    Cell::number(&rows::value(metric.unit(), value), value as f64)
 }
 
 /// Describes an effect size.

@@ -1,48 +1,78 @@
-//! The HTML page of a sweep.
+//! The page of a sweep.
 
 mod charts;
 mod flagged_vs_clean;
 mod json;
-mod summary;
 
 use rebound_advice::report::FindingFix;
 use rebound_batch::baseline::FindingWithStatus;
 use rebound_sim::results::SweepReport;
 
-use super::{assets, baseline, fix};
-use crate::render::html;
-use crate::render::text::summary::worst_seed;
+use super::command_line::for_seed_of;
+use crate::output::ReportView;
+use crate::render::document::{Document, RichText, fact, heading, next_command, paragraph, title};
+use crate::render::html::{self, HtmlPage};
+use crate::render::text::summary::{OneScreenReport, worst_seed};
+use crate::render::text::sweep::{SweepFigures, opening, requested_seeds, verdict};
+use crate::render::text::{baseline, fix, programs};
 pub use json::SweepWithFix;
-pub use summary::verdict;
 
-/// Renders the page.
-pub fn page(report: &SweepReport, fix: Option<&FindingFix>, since: &[FindingWithStatus]) -> String {
-    let spread = match &report.detail {
-        Some(detail) => [
-            charts::outages(report, detail),
-            charts::redirects(&detail.redirects),
-        ]
-        .into_iter()
-        .collect(),
+/// Returns the page of a stored result, which explains its worst seed only by its main finding.
+pub fn stored_page(
+    report: &SweepReport,
+    fix: Option<&FindingFix>,
+    since: &[FindingWithStatus],
+) -> HtmlPage {
+    let view = ReportView::PAGE;
+    let mut causes = opening(report, requested_seeds(report), None, None);
+    if let Some(found) = &report.notable_runs.finding {
+        let owner = found.owner.name();
+        let why = format!("Seed {} (owner: {owner}): {}", found.seed, found.why);
+        causes += fact(found.check.name(), why);
+    }
+    causes += fix.map(|fix| fix::section(view.brief(), fix));
+
+    let figures = SweepFigures {
+        report,
+        requested_seeds: requested_seeds(report),
+        since: baseline::section(since, &[]),
+        speed: None,
+        programs: Vec::new(),
+    };
+    let mut layout = OneScreenReport::default();
+    figures.add_to(&mut layout, view);
+    layout.required(programs::options(&report.overrides).map(|options| fact("programs", options)));
+    page(report, causes + fix::next_command(fix), layout.whole())
+}
+
+/// Returns the page, with the `causes` and the `figures` that the terminal prints.
+pub fn page(report: &SweepReport, causes: Document, figures: Document) -> HtmlPage {
+    let name = format!(
+        "{} under {}, seeds {}",
+        report.scenario, report.version, report.seeds
+    );
+    let verdict = verdict(report);
+    let mut body = title(RichText::from(&name) + ": " + RichText::verdict(verdict, verdict.name()));
+    body += causes;
+
+    let worst = worst_seed::of_sweep(report, None).map(|seed| seed.to_string());
+    let seed = worst.as_ref().unwrap_or(&report.seeds.from);
+    body += next_command(
+        format!("Start with seed {seed}:"),
+        for_seed_of("run", report, seed),
+    );
+    body += paragraph("The same command explains any other seed on this page.");
+
+    body += heading("Figures") + charts::verdicts(report) + figures;
+    body += flagged_vs_clean::section(report) + charts::chains(report);
+    body += match &report.detail {
+        Some(detail) => charts::outages(report, detail) + charts::redirects(&detail.redirects),
         None => charts::without_detail(report),
     };
-    let worst_seed = worst_seed::of_sweep(report, None).map(|seed| seed.to_string());
-    let body = [
-        summary::heading(report),
-        summary::notable(report, worst_seed.as_deref()),
-        fix.map(fix::section).unwrap_or_default(),
-        baseline::section(since),
-        charts::verdicts(report),
-        summary::findings(report),
-        summary::worst(report),
-        summary::flagged_seeds(report),
-        flagged_vs_clean::section(report),
-        charts::chains(report),
-        spread,
-        html::section("Totals", &summary::facts(report, report.notable_runs.harm)),
-    ];
 
     let map = report.detail.as_ref().map(|detail| &detail.redirects);
-    let data = map.and_then(|map| charts::map_data(report, map));
-    assets::page(&summary::title(report), body, data)
+    HtmlPage {
+        data: map.and_then(|map| charts::map_data(report, map)),
+        ..html::page(name, body)
+    }
 }

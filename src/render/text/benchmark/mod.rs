@@ -17,11 +17,10 @@ use rebound_trial::benchmark::{
 use rebound_trial::figures::OutageLength;
 use rebound_trial::judge::TrialResult;
 
-use self::sentences::{headline, mean_span, phase_name, with_interval};
-use super::format::{count, grouped, in_verdict_colour, short_span, wrap};
-use super::row::{RowExplanation, RowFact, RowReason, RowSeverity, SharedExplanation, TrialRow};
+use self::sentences::{mean_span, phase_name, with_interval};
+use super::format::{count, grouped, short_span};
+use super::row::{RowExplanation, RowFact, RowReason, RowSeverity, TrialRow};
 use super::trial::{self, TrialTable};
-use crate::output::Output;
 
 const COLUMNS: [&str; 9] = [
     "failover",
@@ -375,29 +374,4 @@ pub fn legend(report: &BenchmarkReport, comparison: &BuildComparison) -> String 
         text += " For more seeds, pass --seeds or --max-time, or select a --failover.";
     }
     escape(&text)
-}
-
-/// Returns the text for a terminal, with a verdict and a table for each pair of builds.
-pub fn text(out: &Output, report: &BenchmarkReport) -> String {
-    let mut parts = report.comparisons.iter().map(|comparison| {
-        let table = table(comparison);
-        let headline = headline(comparison);
-        let verdict = wrap(&format!("{headline} ({})", title(comparison)), "");
-        let verdict = match tone(comparison, &table) {
-            Some(tone) => in_verdict_colour(out, tone, verdict.trim_end()),
-            None => verdict.trim_end().to_owned(),
-        };
-
-        let mut body = wrap(&totals(comparison), "");
-        for line in reach::details(comparison) {
-            body += &wrap(&line, "");
-        }
-        body += &format!("\n{}", table.text(out));
-        if !out.quiet() || report.check() != RegressionCheck::Passed {
-            body += &format!("\n{}", wrap(&legend(report, comparison), ""));
-            body += &SharedExplanation::text_of(&table.rows, out);
-        }
-        trial::between_verdicts(&verdict, &body)
-    });
-    parts.join("\n")
 }

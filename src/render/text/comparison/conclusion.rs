@@ -12,7 +12,7 @@ use rebound_sim::results::{CheckId, VerdictCounts};
 use rebound_sim::scenario::{scenario_arguments, shell_word};
 
 use super::harms::{changes_of, describe_changes};
-use super::rows::{ComparisonRow, against_first, change, mean, spread};
+use super::rows::{ComparisonRow, against_first, change, mean, row_of_numbers, spread};
 use crate::render::text::format::{count, detection_limit, grouped, version_options};
 use crate::render::text::summary::step_count;
 
@@ -49,13 +49,13 @@ pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
         let found = scenario.versions.iter();
         let found = found.map(|column| column.findings.get(check));
         let runs = found.map(|found| found.map_or(0, |found| found.runs));
-        ComparisonRow::new(check.to_owned(), MetricUnit::Count, runs)
+        row_of_numbers(check.to_owned(), MetricUnit::Count, runs)
     };
     checks(scenario).into_iter().map(row).collect()
 }
 
 /// Words the largest significant change of an outage, for better or worse. One seed shows none.
-pub fn largest_change(scenario: &ScenarioComparison) -> Option<String> {
+fn largest_change(scenario: &ScenarioComparison) -> Option<String> {
     let (first, others) = scenario.versions.split_first()?;
     let real = (others
         .iter()

@@ -1,6 +1,7 @@
 //! The rows of a comparison's tables, independent of the output format.
 
 use std::collections::BTreeSet;
+use std::iter::once;
 
 use rebound_batch::compare::{
     DistributionSummary, MeanDifference, Metric, MetricUnit, ScenarioComparison, VersionResults,
@@ -8,30 +9,31 @@ use rebound_batch::compare::{
 
 use rebound_sim::results::{ClientGroupReport, LatencyAndOutageReport};
 
+use crate::render::document::Cell;
 use crate::render::text::format::{grouped, share, short_span};
 
-/// A labelled row with a cell for each behaviour.
-pub struct ComparisonRow {
-    pub label: String,
-    pub cells: Vec<String>,
-    /// The numeric value of each cell. Empty if the cells are not single values.
-    pub values: Vec<f64>,
+/// A row of a comparison's table: a label, and a cell for each behaviour.
+pub type ComparisonRow = Vec<Cell>;
+
+/// Returns a row with one of `numbers` in each column.
+pub fn row_of_numbers(
+    label: String,
+    unit: MetricUnit,
+    numbers: impl Iterator<Item = u64>,
+) -> ComparisonRow {
+    row_with_bars(label, numbers.map(|n| (n as f64, value(unit, n))).collect())
 }
 
-impl ComparisonRow {
-    /// Creates a row with one of `numbers` in each column.
-    pub fn new(
-        label: String,
-        unit: MetricUnit,
-        numbers: impl Iterator<Item = u64>,
-    ) -> ComparisonRow {
-        let (cells, values) = numbers.map(|n| (value(unit, n), n as f64)).unzip();
-        ComparisonRow {
-            label,
-            cells,
-            values,
-        }
-    }
+/// Each bar shows a value's share of the greatest in its row.
+fn row_with_bars(label: String, cells: Vec<(f64, String)>) -> ComparisonRow {
+    let most = cells
+        .iter()
+        .map(|(value, _)| *value)
+        .fold(f64::MIN_POSITIVE, f64::max);
+    let cells = cells
+        .iter()
+        .map(|(value, shown)| Cell::from(shown).bar(value / most));
+    once(label.into()).chain(cells).collect()
 }
 
 /// The statistics shown for a metric.
@@ -90,12 +92,8 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
         let spread = |column: &VersionResults| spread(column, metric);
         let unit = metric.unit();
         let mut row = |statistic: &str, cell: &dyn Fn(&VersionResults) -> (f64, String)| {
-            let (values, cells) = columns.iter().map(cell).unzip();
-            rows.push(ComparisonRow {
-                label: format!("{}{statistic}", metric.words()),
-                cells,
-                values,
-            });
+            let label = format!("{}{statistic}", metric.words());
+            rows.push(row_with_bars(label, columns.iter().map(cell).collect()));
         };
         let whole = |n: u64| (n as f64, value(unit, n));
         let average = |n: f64| (n, mean(unit, n));
@@ -143,7 +141,7 @@ pub fn sum(column: &VersionResults, metric: Metric) -> u64 {
 fn client_outages(columns: &[VersionResults]) -> Vec<ComparisonRow> {
     let row = |name: &str, of: fn(&VersionResults) -> u64| {
         let label = format!("a client's {name}");
-        ComparisonRow::new(label, MetricUnit::Nanos, columns.iter().map(of))
+        row_of_numbers(label, MetricUnit::Nanos, columns.iter().map(of))
     };
     vec![
         row("read outage, p50", |column| column.client_read_outages.p50),
@@ -205,7 +203,7 @@ fn latency_rows(columns: &[VersionResults]) -> Vec<ComparisonRow> {
             {
                 let label = format!("{prefix}{kind} {statistic}");
                 let values = services.iter().map(pick);
-                rows.push(ComparisonRow::new(label, MetricUnit::Nanos, values));
+                rows.push(row_of_numbers(label, MetricUnit::Nanos, values));
             }
         }
     }
@@ -218,7 +216,7 @@ fn error_rows(columns: &[VersionResults]) -> Vec<ComparisonRow> {
     let row = |code: &String| {
         let count = |column: &VersionResults| column.errors.get(code).copied().unwrap_or(0);
         let label = format!("{code} errors, all runs");
-        ComparisonRow::new(label, MetricUnit::Count, columns.iter().map(count))
+        row_of_numbers(label, MetricUnit::Count, columns.iter().map(count))
     };
     codes.into_iter().map(row).collect()
 }
@@ -230,11 +228,8 @@ pub fn differences(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
         let cell = |column: &VersionResults| {
             against_first(column, metric).map_or_else(String::new, |d| difference(metric, d))
         };
-        ComparisonRow {
-            label: metric.words().to_owned(),
-            cells: others.iter().map(cell).collect(),
-            values: Vec::new(),
-        }
+        let cells = once(metric.words().to_owned()).chain(others.iter().map(cell));
+        cells.map(Cell::from).collect()
     };
     differing_metrics(others).into_iter().map(row).collect()
 }

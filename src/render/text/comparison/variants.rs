@@ -12,7 +12,8 @@ use rebound_sim::scenario::{scenario_arguments, shell_word};
 
 use super::conclusion::{next_command, run_command};
 use super::harms::{changes_of, describe_changes};
-use super::rows::{ComparisonRow, difference, mean};
+use super::rows::{difference, mean};
+use crate::render::document::Table;
 use crate::render::text::fix;
 use crate::render::text::format::{count, unvalidated, version_options};
 
@@ -26,7 +27,7 @@ const COLUMNS: [Metric; 5] = [
 ];
 
 /// The heads of [`COLUMNS`].
-pub const HEADS: [&str; 5] = [
+const HEADS: [&str; 5] = [
     "write outage",
     "read outage",
     "errors",
@@ -76,21 +77,22 @@ pub fn caption(report: &CompareReport) -> String {
     )
 }
 
-/// Returns a row for each variant, with a cell for each of [`HEADS`]. Suggestions are numbered.
-pub fn rows(variants: &VariantComparison) -> Vec<ComparisonRow> {
-    let row = |(rank, row): (usize, &VariantSummary)| ComparisonRow {
-        label: match row.change {
-            Some(_) => format!("{rank}. {}", row.label),
-            None => row.label.clone(),
-        },
-        cells: COLUMNS
-            .map(|metric| format_cell(metric, row.figure(metric)))
-            .to_vec(),
-        values: COLUMNS
-            .map(|metric| row.figure(metric).map_or(0.0, |figure| figure.mean))
-            .to_vec(),
+/// Returns the label of each variant. Suggestions are numbered.
+pub fn labels(variants: &VariantComparison) -> Vec<String> {
+    let label = |(rank, row): (usize, &VariantSummary)| match row.change {
+        Some(_) => format!("{rank}. {}", row.label),
+        None => row.label.clone(),
     };
-    variants.rows.iter().enumerate().map(row).collect()
+    variants.rows.iter().enumerate().map(label).collect()
+}
+
+pub fn means(variants: &VariantComparison) -> Table {
+    let mut table = Table::new("Means per run").text("").numbers(HEADS).wide();
+    for (label, row) in labels(variants).into_iter().zip(&variants.rows) {
+        let cells = COLUMNS.map(|metric| format_cell(metric, row.figure(metric)));
+        table.row([label].into_iter().chain(cells));
+    }
+    table
 }
 
 fn format_cell(metric: Metric, figure: Option<&VariantMetricStats>) -> String {
@@ -170,7 +172,7 @@ pub fn details(
     let harms = report.tables.first();
     let mut all = Vec::new();
     let mut baseline = 0;
-    for (index, (row, scenario)) in rows(variants)
+    for (index, (label, scenario)) in labels(variants)
         .into_iter()
         .zip(&report.scenarios)
         .enumerate()
@@ -199,7 +201,7 @@ pub fn details(
 
         if !notes.is_empty() || command.is_some() {
             all.push(RowDetails {
-                label: row.label,
+                label,
                 notes,
                 command,
             });

@@ -6,12 +6,9 @@ use itertools::Itertools;
 use rebound_sim::scenario::escape;
 
 use super::{RowExplanation, RowFact, RowFactForm, RowReason, TrialRow};
-use crate::output::{Output, Style};
-use crate::render::text::format::{labelled, wrap};
+use crate::output::ReportView;
+use crate::render::document::{Document, RichText, heading, wide_paragraph};
 use crate::render::text::summary::{OneScreenReport, PartRank};
-
-/// The column at which the text after a label begins.
-pub(super) const COLUMN: usize = 10;
 
 /// The explanations of one cause, with the names of their rows. The first stands for all.
 pub struct SharedExplanation<'a>(Vec<(&'a str, &'a RowExplanation)>);
@@ -41,27 +38,27 @@ impl<'a> SharedExplanation<'a> {
         groups
     }
 
-    /// Explains `rows` for a terminal. With `--verbose`, each run has its own explanation.
-    pub fn text_of(rows: &'a [TrialRow], out: &Output) -> String {
-        if !out.verbose() {
+    /// Explains `rows`. In a verbose `view`, each run has its own explanation.
+    pub fn sections(view: ReportView, rows: &'a [TrialRow]) -> Document {
+        if !view.is_verbose {
             let groups = Self::group(rows, |explanation| !explanation.is_minor);
-            return groups.iter().map(|group| group.text(out)).collect();
+            return groups.iter().map(Self::section).collect();
         }
 
-        let mut text = String::new();
+        let mut sections = Document::default();
         for row in rows {
             for explanation in &row.explanations {
-                text += &Self::of_one(&row.name, explanation).text(out);
-                text += &explanation.output;
+                sections +=
+                    Self::of_one(&row.name, explanation).section() + explanation.output.clone();
             }
         }
-        text
+        sections
     }
 
     /// Explains the worst cause in a few lines, with its commands, and names the others.
     ///
     /// A cause that is new since a baseline takes precedence, because it decides the exit code.
-    pub fn add_briefly(rows: &'a [TrialRow], out: &Output, layout: &mut OneScreenReport) {
+    pub fn add_briefly(rows: &'a [TrialRow], layout: &mut OneScreenReport) {
         let mut groups = Self::group(rows, |explanation| !explanation.is_minor);
         groups.sort_by_key(|group| !group.explanations().any(|one| one.is_new));
         let Some((worst, others)) = groups.split_first() else {
@@ -76,30 +73,27 @@ impl<'a> SharedExplanation<'a> {
         if let Some(keep) = &first.keep {
             facts.push(RowFact::command("keep", keep));
         }
-        let full = Self::text_with(&worst.heading(), &facts, out);
+        let full = section(&worst.heading(), &facts);
         facts.retain(|fact| {
             fact.form != RowFactForm::Prose || ["why", "remedy"].contains(&fact.label)
         });
-        let brief = Self::text_with(&worst.mention(), &facts, out);
+        let brief = section(&worst.mention(), &facts);
         layout.shortenable(PartRank::MainDetail, full, brief);
 
         if !others.is_empty() {
-            let heading = format!("\n{}\n", out.paint(Style::Bold, "Other causes"));
-            let list: String = others
+            let list: Document = others
                 .iter()
-                .map(|group| wrap(&group.mention(), "  "))
+                .map(|group| wide_paragraph(group.mention()))
                 .collect();
             let names = others
                 .iter()
                 .flat_map(|group| group.names(|_| true))
                 .unique()
                 .join(", ");
-            let brief = wrap(&format!("{}: see --verbose", escape(&names)), "  ");
-            layout.shortenable(
-                PartRank::Figures,
-                format!("{heading}{list}"),
-                heading + &brief,
-            );
+            let brief = wide_paragraph(format!("{}: see --verbose", escape(&names)));
+            let [list, brief] = [list, brief]
+                .map(|body| heading(RichText::bold("Other causes")) + body.indented(2));
+            layout.shortenable(PartRank::Figures, list, brief);
         }
     }
 
@@ -228,23 +222,13 @@ impl<'a> SharedExplanation<'a> {
         facts.collect()
     }
 
-    fn text(&self, out: &Output) -> String {
-        Self::text_with(&self.heading(), &self.facts(), out)
+    pub fn section(&self) -> Document {
+        section(&self.heading(), &self.facts())
     }
+}
 
-    fn text_with(heading: &str, facts: &[RowFact], out: &Output) -> String {
-        let mut text = format!("\n{}\n", out.paint(Style::Bold, heading));
-        for fact in facts {
-            let label = format!("  {}", fact.label);
-            if fact.form == RowFactForm::Prose {
-                text += &labelled(&label, COLUMN, &fact.text);
-            } else {
-                let lines = fact.text.lines().join(&format!("\n{:COLUMN$}", ""));
-                text += &format!("{label:COLUMN$}{lines}\n");
-            }
-        }
-        text
-    }
+fn section(name: &str, facts: &[RowFact]) -> Document {
+    heading(RichText::bold(name)) + facts.iter().map(RowFact::document).collect::<Document>()
 }
 
 #[cfg(test)]

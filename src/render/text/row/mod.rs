@@ -17,8 +17,12 @@ use rebound_trial::output::NewMessage;
 use super::format::short_span;
 use super::summary::outages;
 use super::{exchange, new_output, width};
+use crate::render::document::{Document, command, labelled, lines, wide_paragraph};
 pub use cause::{RowCause, RowReasonKind, main_phase};
 pub use grouping::SharedExplanation;
+
+/// The column at which the text after a label begins.
+const COLUMN: usize = 10;
 
 /// The most phases of an outage without `--verbose`.
 const BRIEF_PHASES: usize = 4;
@@ -112,8 +116,8 @@ pub struct RowExplanation {
     pub replay: Vec<String>,
     /// The command that keeps the run as a regression seed.
     pub keep: Option<String>,
-    /// The program's last lines, formatted for a terminal.
-    pub output: String,
+    /// The program's last lines.
+    pub output: Document,
     /// True if the terminal shows it only with `--verbose`.
     pub is_minor: bool,
     /// True if a baseline lacks a failure of its row, or has less harm.
@@ -165,8 +169,17 @@ impl RowFact {
         }
     }
 
+    pub fn document(&self) -> Document {
+        let value = match self.form {
+            RowFactForm::Prose => wide_paragraph(&self.text),
+            RowFactForm::Command => command(&self.text),
+            RowFactForm::Quotation => lines(&self.text),
+        };
+        labelled(format!("  {}", self.label), COLUMN, value)
+    }
+
     pub fn of_exchange(exchange: &WireExchange) -> RowFact {
-        let columns = width::text() - grouping::COLUMN;
+        let columns = width::text() - COLUMN;
         RowFact {
             label: "traffic",
             text: exchange::lines(exchange, columns).join("\n"),

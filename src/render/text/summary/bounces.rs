@@ -5,19 +5,8 @@ use std::cmp::Reverse;
 use itertools::Itertools;
 use rebound_sim::results::{BouncedClient, CheckId, RunReport};
 
-use super::paragraph;
-use crate::output::Output;
-use crate::render::text::format::{grouped, instant};
-use crate::render::text::table::AlignedTable;
-use crate::render::text::table::TextAlign::{Left, Right};
-use crate::render::text::width;
-
-/// Returns the clients with the longest chains first.
-pub fn worst_first(clients: &[BouncedClient]) -> impl Iterator<Item = &BouncedClient> {
-    clients
-        .iter()
-        .sorted_by_key(|client| Reverse(client.max_chain))
-}
+use crate::render::document::{Cell, Document, RichText, Table, gap, paragraph};
+use crate::render::text::format::{count, instant, timeline_fragment};
 
 /// Returns the nanoseconds from the first redirect of any bounced command to the last.
 pub fn period_ns(clients: &[BouncedClient]) -> Option<u64> {
@@ -27,7 +16,7 @@ pub fn period_ns(clients: &[BouncedClient]) -> Option<u64> {
 }
 
 /// Returns the sentence that stands for a missing list, if the report counts bounced clients.
-pub fn missing_list_note(report: &RunReport) -> Option<&'static str> {
+fn missing_list_note(report: &RunReport) -> Option<&'static str> {
     if report.clients.flagged == 0 {
         None
     } else if report.checks_off.contains(&CheckId::Bounce) {
@@ -39,32 +28,39 @@ pub fn missing_list_note(report: &RunReport) -> Option<&'static str> {
     }
 }
 
-/// Returns the table after a blank line, or nothing if no client was bounced.
-pub fn table(out: &Output, report: &RunReport) -> String {
+/// Returns the table after a blank line, or nothing if no client was bounced. On a page that
+/// `has_timeline`, each name leads to its first redirect.
+pub fn table(report: &RunReport, has_timeline: bool) -> Document {
     let Some(clients) = &report.bounced_clients else {
-        let note = missing_list_note(report);
-        return note.map_or(String::new(), |note| format!("\n{}", paragraph(note, "")));
+        return missing_list_note(report)
+            .map(|note| gap() + paragraph(note))
+            .into();
     };
-    if clients.is_empty() {
-        return String::new();
-    }
+    let Some(longest) = clients.iter().map(|client| client.max_chain).max() else {
+        return Document::default();
+    };
 
-    let mut table = AlignedTable::new(2, [Left, Right, Right, Right, Right]);
-    table.push([
-        "bounced client",
-        "commands",
-        "longest chain",
-        "from",
-        "until",
-    ]);
-    for client in worst_first(clients) {
-        table.push([
-            client.client.clone(),
-            grouped(client.commands),
-            grouped(client.max_chain),
-            instant(client.since_ns),
-            instant(client.until_ns),
+    let total = count(clients.len() as u64, "bounced client");
+    let mut table = Table::new(&format!("{total}, the longest chain first"))
+        .text("bounced client")
+        .numbers(["commands", "longest chain", "from", "until"])
+        .sortable();
+    let time = |at_ns: u64| Cell::number(&instant(at_ns), at_ns as f64);
+    for client in clients
+        .iter()
+        .sorted_by_key(|client| Reverse(client.max_chain))
+    {
+        let mut name = RichText::from(&client.client);
+        if has_timeline {
+            name = name.linked_to(&timeline_fragment(client.since_ns, Some(&client.client)));
+        }
+        table.row([
+            name.into(),
+            Cell::count(client.commands),
+            Cell::count(client.max_chain).bar(client.max_chain as f64 / longest as f64),
+            time(client.since_ns),
+            time(client.until_ns),
         ]);
     }
-    format!("\n{}", table.render_split(out, width::table()))
+    gap() + Document::from(table).classed("long")
 }

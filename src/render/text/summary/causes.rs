@@ -6,10 +6,11 @@ use std::collections::BTreeSet;
 use rebound_batch::explain::RunExplanation;
 use rebound_sim::results::{CheckId, Finding, Harm, Owner, RunHarm, RunReport};
 
-use super::layout::{OneScreenReport, PartRank, paragraph};
+use super::layout::{OneScreenReport, PartRank};
 use super::outages::SharedOutage;
 use super::{Abbreviations, findings, outages};
-use crate::output::{Output, Style};
+use crate::output::ReportView;
+use crate::render::document::{Document, RichText, gap, line, lines, paragraph};
 use crate::render::text::format::finding_background;
 use crate::render::text::{exchange, fix, width};
 
@@ -19,7 +20,7 @@ const BRIEF_LINES: usize = 7;
 
 /// One run, with all that explains it.
 pub struct RunCauses<'a> {
-    pub out: &'a Output,
+    pub view: ReportView,
     pub report: &'a RunReport,
     pub worst_harm: Option<Harm>,
     pub explanation: &'a RunExplanation,
@@ -53,10 +54,10 @@ impl RunCauses<'_> {
         // The bounces are what Rebound is for, whatever else has happened.
         let mut has_bounce = main.check == CheckId::Bounce;
         for bounce in others.extract_if(.., |finding| finding.check == CheckId::Bounce) {
-            let text = truncate(&explain(self.out, bounce, self.names), BRIEF_LINES);
+            let text = self.truncate(self.explain(bounce), BRIEF_LINES);
             if has_bounce {
                 let name = format!("--verbose explains another bounce ({}).", bounce.cause);
-                layout.shortenable(PartRank::Warning, text, paragraph(&name, ""));
+                layout.shortenable(PartRank::Warning, text, paragraph(name));
             } else {
                 layout.required(text);
                 layout.optional(PartRank::MainDetail, self.exchange(bounce));
@@ -86,7 +87,7 @@ impl RunCauses<'_> {
             // The reader must see the finding that makes the command fail.
             if !has_deciding && self.decides(finding) {
                 has_deciding = true;
-                let text = self.with_origin(finding) + &self.exchange(finding);
+                let text = self.with_origin(finding) + self.exchange(finding);
                 return (name, Some((PartRank::Warning, text)));
             }
             let is_new_check = explained.insert(finding.check);
@@ -117,24 +118,24 @@ impl RunCauses<'_> {
 
     fn add_finding(&self, layout: &mut OneScreenReport, finding: &Finding) {
         let split = self.origin_of_split(finding).unwrap_or_default();
-        let without_steps = self.with_origin(finding) + &split;
+        let without_steps = self.with_origin(finding) + split.clone();
         let forms = vec![
-            truncate(&(self.with_background(finding) + &split), FULL_LINES),
-            truncate(&without_steps, FULL_LINES),
-            truncate(&without_steps, BRIEF_LINES),
+            self.truncate(self.with_background(finding) + split, FULL_LINES),
+            self.truncate(without_steps.clone(), FULL_LINES),
+            self.truncate(without_steps, BRIEF_LINES),
         ];
         layout.first_fitting(PartRank::MainDetail, forms);
         layout.optional(PartRank::Warning, self.exchange(finding));
     }
 
     /// Quotes the traffic behind a finding, if it has any.
-    pub fn exchange(&self, finding: &Finding) -> String {
+    pub fn exchange(&self, finding: &Finding) -> Document {
         let found = self.explanation.exchange_of(finding, self.report);
-        found.map_or(String::new(), exchange::indented)
+        found.map(exchange::quotation).into()
     }
 
     /// Says how there came to be two primaries, if a lost write was acknowledged meanwhile.
-    fn origin_of_split(&self, loss: &Finding) -> Option<String> {
+    fn origin_of_split(&self, loss: &Finding) -> Option<Document> {
         let covers_loss = |finding: &&Finding| {
             let period = finding.data.as_ref().and_then(|data| data.period);
             finding.check == CheckId::TwoPrimaries
@@ -146,12 +147,12 @@ impl RunCauses<'_> {
 
         let split = self.report.findings.iter().find(covers_loss)?;
         let origin = self.explanation.origin_of(split, self.report)?;
-        Some(paragraph(&self.names.apply(&origin.why), "  "))
+        Some(self.detail(&origin.why))
     }
 
     pub fn add_fix(&self, layout: &mut OneScreenReport) {
         if let Some(fix) = &self.explanation.fix {
-            layout.required(fix::text(self.out, fix));
+            layout.required(fix::section(self.view, fix));
         }
     }
 
@@ -160,10 +161,10 @@ impl RunCauses<'_> {
     pub fn add_outages(&self, layout: &mut OneScreenReport, leads: bool) {
         let notable = outages::notable(self.explanation);
         for (index, outage) in outages::distinct(&notable).iter().enumerate() {
-            let full = outage.text(self.report, self.out.verbose(), self.names);
+            let full = outage.text(self.report, self.view.is_verbose, self.names);
             if index == 0 {
                 self.add_longest_outage(layout, outage, full, leads);
-            } else if outage.longest.ended || self.out.verbose() {
+            } else if outage.longest.ended || self.view.is_verbose {
                 layout.optional(PartRank::Remark, full);
             } else {
                 // Another reason for never recovering matters more than any detail.
@@ -176,12 +177,12 @@ impl RunCauses<'_> {
         &self,
         layout: &mut OneScreenReport,
         outage: &SharedOutage<'_>,
-        full: String,
+        full: Document,
         leads: bool,
     ) {
         let mut forms = vec![full, outage.brief(self.report, self.names)];
         if !leads {
-            forms.push(String::new());
+            forms.push(Document::default());
         }
 
         let is_harm = !outage.longest.ended || outage.longest.length_ns() > RunHarm::LONG_OUTAGE.0;
@@ -194,61 +195,64 @@ impl RunCauses<'_> {
     }
 
     /// Describes a bad state that never ends, unless it is the `main` finding and that comes first.
-    fn final_state(&self, main: &Finding, leads_with_outage: bool) -> String {
+    fn final_state(&self, main: &Finding, leads_with_outage: bool) -> Document {
         let explanation = self.explanation;
         let mut origins = explanation.origins.iter();
         let Some((origin, state)) =
             origins.find_map(|origin| Some((origin, origin.final_state.as_ref()?)))
         else {
-            return String::new();
+            return Document::default();
         };
 
         let comes_first = !leads_with_outage || outages::notable(explanation).is_empty();
         if comes_first && explanation.origin_of(main, self.report) == Some(origin) {
-            return String::new();
+            return Document::default();
         }
         let text = format!("At the end, {state}. {}", origin.why);
-        paragraph(&self.names.apply(&text), "")
+        paragraph(self.names.apply(&text))
     }
 
-    /// Like [`explain`], with the finding's origin.
-    fn with_origin(&self, finding: &Finding) -> String {
+    /// Like [`Self::explain`], with the finding's origin.
+    fn with_origin(&self, finding: &Finding) -> Document {
         let origin = self.explanation.origin_of(finding, self.report);
-        let origin = origin.map(|origin| paragraph(&self.names.apply(&origin.why), "  "));
-        explain(self.out, finding, self.names) + &origin.unwrap_or_default()
+        self.explain(finding) + origin.map(|origin| self.detail(&origin.why))
     }
 
-    /// Like [`explain`], with the finding's origin and the steps that it depends on.
-    pub fn with_background(&self, finding: &Finding) -> String {
-        let mut text = explain(self.out, finding, self.names);
+    /// Like [`Self::explain`], with the finding's origin and the steps that it depends on.
+    pub fn with_background(&self, finding: &Finding) -> Document {
+        let mut text = self.explain(finding);
         for sentence in finding_background(finding, self.report, self.explanation) {
-            text += &paragraph(&self.names.apply(&sentence), "  ");
+            text += self.detail(&sentence);
         }
         text
     }
-}
 
-/// Cuts an explanation that would crowd out the rest of the text.
-fn truncate(explanation: &str, max_lines: usize) -> String {
-    if explanation.lines().count() <= max_lines {
-        return explanation.to_owned();
+    fn detail(&self, sentences: &str) -> Document {
+        paragraph(self.names.apply(sentences)).indented(2)
     }
-    let lines = explanation.split_inclusive('\n');
-    let kept: String = lines.take(max_lines - 1).collect();
-    kept + "  … (--verbose prints the rest)\n"
-}
 
-/// Returns a finding's heading and its explanation, after a blank line.
-pub fn explain(out: &Output, finding: &Finding, names: &Abbreviations) -> String {
-    let check = finding.check.name();
-    let circumstances = names.apply(&findings::circumstances(finding));
-    let owner = format!("(owner: {})", finding.owner().name());
-    let fits =
-        textwrap::core::display_width(&format!("{check} {circumstances} {owner}")) <= width::text();
-    format!(
-        "\n{} {circumstances}{}{owner}\n{}",
-        out.paint(Style::Bold, check),
-        if fits { " " } else { "\n  " },
-        paragraph(&names.explanation(finding), "  ")
-    )
+    /// Cuts an explanation that would crowd out the rest of a terminal's text.
+    fn truncate(&self, explanation: Document, max_lines: usize) -> Document {
+        let text = explanation.text(self.view);
+        if text.lines().count() <= max_lines {
+            return explanation;
+        }
+        let kept: String = text.split_inclusive('\n').take(max_lines - 1).collect();
+        explanation.or_in_terminal(lines(kept + "  … (--verbose prints the rest)"))
+    }
+
+    /// Returns a finding's heading and its explanation, after a blank line.
+    fn explain(&self, finding: &Finding) -> Document {
+        let circumstances = self.names.apply(&findings::circumstances(finding));
+        let subject = RichText::bold(finding.check.name()) + " " + circumstances;
+        let owner = format!("(owner: {})", finding.owner().name());
+
+        let whole = subject.clone() + " " + &owner;
+        let is_too_wide = textwrap::core::display_width(&whole.plain()) > width::text();
+        let mut heading = line(whole);
+        if is_too_wide {
+            heading = heading.or_in_terminal(line(subject) + line(owner).indented(2));
+        }
+        gap() + heading + paragraph(self.names.explanation(finding)).indented(2)
+    }
 }

@@ -4,8 +4,8 @@ use textwrap::core::display_width;
 
 use rebound_engine::CompactSort;
 
-use crate::render::text::format::wrap_to;
-use crate::render::text::width;
+use crate::output::ReportView;
+use crate::render::document::{self, Document, gap};
 
 /// The width for which the height of a report is calculated.
 const COLUMNS: usize = 80;
@@ -15,11 +15,6 @@ const MAX_LINES: usize = 40;
 
 /// The most entries of the sentence that names further findings.
 const MAX_NAMED: usize = 4;
-
-/// Wraps prose to 80 columns, or to the terminal if that is narrower.
-pub fn paragraph(text: &str, indent: &str) -> String {
-    wrap_to(text, indent, width::text().min(COLUMNS))
-}
 
 /// The kinds of optional part, in the order in which they get room.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,7 +39,7 @@ struct ReportPart {
     /// `None` if the part is required.
     rank: Option<PartRank>,
     /// Its forms, the longest first. The last is printed if no other fits.
-    forms: Vec<String>,
+    forms: Vec<Document>,
 }
 
 /// The parts of a report, in the order in which they are printed.
@@ -59,7 +54,7 @@ pub struct OneScreenReport {
 
 impl OneScreenReport {
     /// Adds a part that is always printed.
-    pub fn required(&mut self, text: impl Into<String>) {
+    pub fn required(&mut self, text: impl Into<Document>) {
         self.parts.push(ReportPart {
             rank: None,
             forms: vec![text.into()],
@@ -67,17 +62,17 @@ impl OneScreenReport {
     }
 
     /// Adds a part that is printed if it fits.
-    pub fn optional(&mut self, rank: PartRank, text: impl Into<String>) {
-        self.shortenable(rank, text.into(), String::new());
+    pub fn optional(&mut self, rank: PartRank, text: impl Into<Document>) {
+        self.shortenable(rank, text.into(), Document::default());
     }
 
     /// Adds a part that is printed in `full` if that fits, and otherwise in `brief`.
-    pub fn shortenable(&mut self, rank: PartRank, full: String, brief: String) {
+    pub fn shortenable(&mut self, rank: PartRank, full: Document, brief: Document) {
         self.first_fitting(rank, vec![full, brief]);
     }
 
     /// Adds a part that is printed in the first of its `forms` that fits, or else in the last.
-    pub fn first_fitting(&mut self, rank: PartRank, forms: Vec<String>) {
+    pub fn first_fitting(&mut self, rank: PartRank, forms: Vec<Document>) {
         self.parts.push(ReportPart {
             rank: Some(rank),
             forms,
@@ -88,7 +83,7 @@ impl OneScreenReport {
     /// fits, or else by name in a closing sentence.
     pub fn further_findings(
         &mut self,
-        findings: impl Iterator<Item = (String, Option<(PartRank, String)>)>,
+        findings: impl Iterator<Item = (String, Option<(PartRank, Document)>)>,
     ) {
         for (name, explanation) in findings {
             let index = explanation.is_some().then_some(self.parts.len());
@@ -103,14 +98,14 @@ impl OneScreenReport {
         self.required(self.name_omitted(|_| false));
     }
 
-    fn name_omitted(&self, is_printed: impl Fn(usize) -> bool) -> String {
+    fn name_omitted(&self, is_printed: impl Fn(usize) -> bool) -> Document {
         let omitted = self
             .findings
             .iter()
             .filter(|(_, part)| !part.is_some_and(&is_printed));
         let mut names: Vec<String> = omitted.map(|(name, _)| name.clone()).collect();
         if names.is_empty() {
-            return String::new();
+            return Document::default();
         }
         if names.len() > MAX_NAMED {
             let more = names.split_off(MAX_NAMED - 1).len();
@@ -118,16 +113,28 @@ impl OneScreenReport {
         }
 
         let names = names.join(", ");
-        format!("\n{}", paragraph(&format!("Also found: {names}."), ""))
+        gap() + document::paragraph(format!("Also found: {names}."))
     }
 
-    /// Returns all parts if `is_verbose`, and otherwise those that fit on one screen.
-    pub fn render(self, is_verbose: bool) -> String {
-        self.fit(if is_verbose { usize::MAX } else { MAX_LINES }, COLUMNS)
+    /// Returns all parts if `view` is verbose, and otherwise those that fit on one screen.
+    pub fn render(self, view: ReportView) -> Document {
+        self.fit(
+            if view.is_verbose {
+                usize::MAX
+            } else {
+                MAX_LINES
+            },
+            COLUMNS,
+        )
+    }
+
+    /// Returns the longest form of every part.
+    pub fn whole(self) -> Document {
+        self.fit(usize::MAX, COLUMNS)
     }
 
     /// Returns the required parts, and as many optional ones as fit into a terminal of this size.
-    pub fn fit(mut self, lines: usize, columns: usize) -> String {
+    pub fn fit(mut self, lines: usize, columns: usize) -> Document {
         let mut by_rank: Vec<usize> = (0..self.parts.len()).collect();
         by_rank.compact_sort_by_key(|index| self.parts[*index].rank);
 
@@ -151,13 +158,14 @@ impl OneScreenReport {
             self.parts[index].forms[0] = self.name_omitted(|part| chosen[part] == 0);
         }
         let parts = self.parts.iter().zip(chosen);
-        parts.map(|(part, form)| &*part.forms[form]).collect()
+        parts.map(|(part, form)| part.forms[form].clone()).collect()
     }
 }
 
-/// Returns the lines that `text` takes on a terminal.
-fn height_in_lines(text: &str, columns: usize) -> usize {
-    text.lines()
+/// Returns the lines that `part` takes on a terminal.
+fn height_in_lines(part: &Document, columns: usize) -> usize {
+    part.text(ReportView::SUMMARY)
+        .lines()
         .map(|line| display_width(line).div_ceil(columns).max(1))
         .sum()
 }
@@ -171,11 +179,14 @@ mod tests {
         for (lines, expected) in [(4, "A\nB\n"), (3, "A\n\nAlso found: b.\n")] {
             let mut layout = OneScreenReport::default();
             let findings = ["a", "b"].map(|name| {
-                let text = name.to_uppercase() + "\n";
+                let text = document::line(name.to_uppercase());
                 (name.to_owned(), Some((PartRank::FurtherFinding, text)))
             });
             layout.further_findings(findings.into_iter());
-            assert_eq!(layout.fit(lines, COLUMNS), expected);
+            assert_eq!(
+                layout.fit(lines, COLUMNS).text(ReportView::SUMMARY),
+                expected
+            );
         }
     }
 
@@ -183,22 +194,29 @@ mod tests {
     fn a_part_is_shortened_to_leave_room_for_a_warning() {
         for (lines, expected) in [(3, "long\ntext\nwarning\n"), (2, "brief\nwarning\n")] {
             let mut layout = OneScreenReport::default();
-            layout.shortenable(PartRank::Outage, "long\ntext\n".into(), "brief\n".into());
-            layout.optional(PartRank::Warning, "warning\n");
-            assert_eq!(layout.fit(lines, COLUMNS), expected);
+            layout.shortenable(
+                PartRank::Outage,
+                document::lines("long\ntext\n"),
+                document::lines("brief\n"),
+            );
+            layout.optional(PartRank::Warning, document::lines("warning\n"));
+            assert_eq!(
+                layout.fit(lines, COLUMNS).text(ReportView::SUMMARY),
+                expected
+            );
         }
     }
 
     #[test]
     fn optional_parts_get_room_by_rank_and_keep_their_order() {
         let mut layout = OneScreenReport::default();
-        layout.optional(PartRank::Figures, "c\n");
-        layout.optional(PartRank::Outage, "too\nlong\nto\nfit\n");
-        layout.optional(PartRank::Warning, "a\n");
-        layout.optional(PartRank::Remark, "no room left\n");
-        layout.required(format!("{}\n", "x".repeat(81)));
+        layout.optional(PartRank::Figures, document::lines("c\n"));
+        layout.optional(PartRank::Outage, document::lines("too\nlong\nto\nfit\n"));
+        layout.optional(PartRank::Warning, document::lines("a\n"));
+        layout.optional(PartRank::Remark, document::lines("no room left\n"));
+        layout.required(document::line("x".repeat(81)));
         assert_eq!(
-            layout.fit(4, COLUMNS),
+            layout.fit(4, COLUMNS).text(ReportView::SUMMARY),
             format!("c\na\n{}\n", "x".repeat(81))
         );
     }

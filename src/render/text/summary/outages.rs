@@ -10,8 +10,9 @@ use rebound_sim::results::{Owner, RunHarm, RunReport};
 use rebound_sim::scenario::QuotedName;
 use rebound_view::join_names;
 
+use crate::render::document::{Document, gap, labelled, paragraph, paragraphs};
 use crate::render::text::format::{count, short_span};
-use crate::render::text::summary::{Abbreviations, paragraph, short_time};
+use crate::render::text::summary::{Abbreviations, short_time};
 
 /// A shorter outage is left to the figures.
 const MIN_EXPLAINED_NS: u64 = 20_000_000;
@@ -29,8 +30,8 @@ const MIN_PHASE_PERCENT: u64 = 1;
 /// notices the outage with its own next command.
 const TOLERANCE_PERCENT: u64 = 2;
 
-/// The indentation of an explanation, after its length.
-const INDENT: &str = "          ";
+/// The column of an explanation, after its length.
+const COLUMN: usize = 10;
 
 /// Returns the measured part of each outage that is long enough to explain, the longest first.
 pub fn notable(explanation: &RunExplanation) -> Vec<ExplainedOutage> {
@@ -165,7 +166,7 @@ impl SharedOutage<'_> {
     }
 
     /// Returns the headline and the longest phases, after a blank line.
-    pub fn brief(&self, report: &RunReport, names: &Abbreviations) -> String {
+    pub fn brief(&self, report: &RunReport, names: &Abbreviations) -> Document {
         text_below(&self.title(report), rows(self.longest, Some(2)), names)
     }
 
@@ -190,15 +191,10 @@ impl SharedOutage<'_> {
     }
 
     /// Returns the headline, the phases and the parts, after a blank line.
-    pub fn text(&self, report: &RunReport, verbose: bool, names: &Abbreviations) -> String {
+    pub fn text(&self, report: &RunReport, verbose: bool, names: &Abbreviations) -> Document {
         let phases = rows(self.longest, (!verbose).then_some(MAX_PHASES));
-        let mut text = text_below(&self.title(report), phases, names);
-        text.extend(
-            self.parts()
-                .iter()
-                .map(|part| paragraph(&names.apply(part), "")),
-        );
-        text
+        let parts = self.parts().into_iter().map(|part| names.apply(&part));
+        text_below(&self.title(report), phases, names) + paragraphs(parts)
     }
 }
 
@@ -365,11 +361,11 @@ fn text_below(
     headline: &str,
     phases: impl IntoIterator<Item = (u64, String)>,
     names: &Abbreviations,
-) -> String {
-    let mut text = format!("\n{}", paragraph(&names.apply(headline), ""));
+) -> Document {
+    let mut text = gap() + paragraph(names.apply(headline));
     for (nanos, why) in phases {
-        let length = format!("{:>1$}  ", short_span(nanos), INDENT.len() - 2);
-        text += &paragraph(&names.apply(&why), INDENT).replacen(INDENT, &length, 1);
+        let length = format!("{:>1$}  ", short_span(nanos), COLUMN - 2);
+        text += labelled(length, COLUMN, paragraph(names.apply(&why)));
     }
     text
 }

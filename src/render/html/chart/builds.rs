@@ -4,8 +4,8 @@ use itertools::Itertools;
 use rebound_batch::audit::{BuildDiagram, DiagramProcessState};
 use rebound_view::chart::{ChartBand, ChartBandKind, ChartLane, RunChart};
 
-use crate::render::html::chart::run_figure;
-use crate::render::html::{Markup, markup};
+use super::run_figure;
+use crate::render::document::{Document, paragraph};
 use crate::render::text::format::short_span;
 
 /// One period of `serverCron`. Any two builds can be this far apart.
@@ -48,7 +48,7 @@ fn differences(process: &str, [audited, baseline]: &[ChartLane; 2]) -> Vec<Chart
 }
 
 /// Renders a pair of lanes for each process that differs, or a sentence if none does.
-pub fn render(diagram: &BuildDiagram) -> Markup {
+pub fn build_figure(diagram: &BuildDiagram) -> Document {
     let mut chart = RunChart {
         end_ns: diagram.ends_ns.into_iter().fold(1, u64::max),
         ..RunChart::default()
@@ -77,10 +77,10 @@ pub fn render(diagram: &BuildDiagram) -> Markup {
     }
 
     if chart.is_empty() {
-        return markup!(
-            "<p>Every process has the same roles in both builds, to within {}.</p>\n",
-            short_span(JITTER_NS)
-        );
+        let jitter = short_span(JITTER_NS);
+        return paragraph(format!(
+            "Every process has the same roles in both builds, to within {jitter}."
+        ));
     }
 
     for (at, kind, text) in [
@@ -100,6 +100,6 @@ pub fn render(diagram: &BuildDiagram) -> Markup {
     run_figure(
         &chart,
         "Where the builds differ",
-        markup!("Processes with the same roles in both are left out."),
+        "Processes with the same roles in both are left out.",
     )
 }

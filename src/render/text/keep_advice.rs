@@ -1,48 +1,13 @@
 //! The sentences that say how a kept seed has changed, and how to record that.
 
-use std::path::{Path, PathBuf};
-
 use rebound_batch::check::{KeptSeedChange, RetestedSeed};
-use rebound_sim::scenario::shell_path;
-
-use super::next::check_command;
-use crate::arguments::SCENARIO_DIRECTORY;
 
 /// A kept seed that does not have its recorded result.
+#[derive(Clone)]
 pub struct KeepAdvice {
-    change: KeptSeedChange,
+    pub change: KeptSeedChange,
     /// The command that records the change, and no unsafe change of another seed.
-    command: String,
-}
-
-/// Returns the advice for each item of a check of `scenarios` in `folder`.
-pub fn for_folder(
-    folder: &Path,
-    scenarios: &[PathBuf],
-    changes: Vec<Option<KeptSeedChange>>,
-) -> Vec<Option<KeepAdvice>> {
-    let folder_option = format!(" --scenarios {}", shell_path(&folder.to_string_lossy()));
-
-    // Without the option, `--keep` would write beside a named scenario.
-    let names_folder = folder != Path::new(SCENARIO_DIRECTORY) || !scenarios.is_empty();
-    let keep_all = check_command(scenarios, names_folder.then_some(folder)) + " --keep";
-
-    // A plain `--keep` records every seed. With real software it also adds newly flagged ones.
-    let can_keep_all = (changes.iter().flatten())
-        .all(|change| change.is_safe_to_keep() && !change.has_real_software);
-
-    let advise = |change: KeptSeedChange| {
-        let command = if can_keep_all {
-            keep_all.clone()
-        } else {
-            format!("rebound check {}{folder_option} --keep", change.arguments)
-        };
-        KeepAdvice { change, command }
-    };
-    changes
-        .into_iter()
-        .map(|change| change.map(advise))
-        .collect()
+    pub command: String,
 }
 
 impl KeepAdvice {

@@ -1,0 +1,358 @@
+//! The document of a run: the verdict, the effect on the application, its cause, and the figures.
+
+use itertools::Itertools;
+use rebound_batch::explain::RunExplanation;
+use rebound_batch::explain::caveats::count_missed_steps;
+use rebound_sim::results::{Cause, CheckId, Finding, Owner, RunReport, StepReport, Verdict};
+use rebound_sim::scenario::programs::NO_SCENARIO;
+use rebound_view::chart::RunChart;
+
+use super::format::{
+    RunOrSweepMetrics, abridged, chain, events, figure_rows, grouped, not_judged_row, run_title,
+    unvalidated_row,
+};
+use super::summary::causes::RunCauses;
+use super::summary::{
+    Abbreviations, OneScreenReport, PartRank, SummaryOpening, bounces, outages, owners, traffic,
+};
+use super::{audit, chart, executions, fix, latency, programs, required_steps};
+use crate::output::ReportView;
+use crate::render::document::{
+    Document, RichText, command, fact, fact_with, gap, line, lines, next_command, paragraph, title,
+    warning,
+};
+
+/// The parts of a run's text that its report does not determine.
+#[derive(Default)]
+pub struct RunOutputExtras<'a> {
+    /// The command that replays the run. It is the last line of a flagged run.
+    pub replay: &'a str,
+    /// The command to try next, with its heading.
+    pub next: Option<Document>,
+    /// The command that keeps the run as a regression seed.
+    pub keep: Option<String>,
+    /// The title of the known hazard that the run looks like.
+    pub hazard: Option<&'static str>,
+    /// The chart with which the table begins.
+    pub chart: Option<&'a RunChart>,
+    /// Text that follows the figures.
+    pub more: &'a str,
+    pub warnings: &'a [String],
+    /// One of `warnings`, which belongs in the first lines because it limits the verdict.
+    pub first_warning: Option<String>,
+    /// The form of `first_warning` for a report that has no room for it.
+    pub brief_warning: Option<&'static str>,
+    pub explanation: RunExplanation,
+    pub names: Abbreviations,
+    /// True if the run was repeated with the same result.
+    pub verified: bool,
+    pub fail_on: Option<&'a [Owner]>,
+}
+
+/// `replay --chart` has a row for every node.
+const MAX_CHART_NODES: usize = 3;
+
+/// Returns the run's name and its verdict.
+pub fn verdict_line(report: &RunReport) -> RichText {
+    let verdict = RichText::verdict(report.verdict, report.verdict.name());
+    RichText::from(run_title(report)) + ": " + verdict
+}
+
+pub fn document(view: ReportView, report: &RunReport, context: &RunOutputExtras<'_>) -> Document {
+    let mut layout = OneScreenReport::default();
+    let deciding = report.verdict_for(context.fail_on.unwrap_or(&Owner::ALL));
+    let excuse = owners::excuse(context.fail_on, report.verdict, deciding);
+    layout.required(title(verdict_line(report) + excuse));
+
+    // Such a run lacks a setting, a known mistake or a hook of the deployment, so its figures
+    // describe another one.
+    let lacks_setting = report.findings.iter().any(|finding| {
+        [
+            Cause::UnsimulatedSetting,
+            Cause::KnownProblem,
+            Cause::SkippedHook,
+        ]
+        .iter()
+        .any(|cause| finding.cause == cause.name())
+    });
+    let has_body = !view.is_quiet && (view.is_verbose || !lacks_setting);
+    if has_body {
+        add_causes(&mut layout, view, report, context);
+        add_remarks(&mut layout, view, report, context);
+        add_figures(&mut layout, view, report, context);
+    } else if report.verdict == Verdict::Inconclusive
+        && let Some(caveat) = SummaryOpening::of_run(report, &context.explanation)
+            .caveats
+            .first()
+    {
+        layout.required(paragraph(caveat));
+    }
+
+    if has_body && let Some(next) = &context.next {
+        layout.required(gap() + next_commands(view, report, context) + next.clone());
+    } else if report.verdict == Verdict::Flagged {
+        if !view.is_quiet {
+            layout.required(gap());
+        }
+        layout.required(command(context.replay));
+    }
+
+    layout.render(view)
+}
+
+/// Returns the commands that try the fix, repeat the run without some steps, and keep it. If the
+/// sentence about the steps names an option for that, only `--verbose` has the command in full.
+pub fn next_commands(
+    view: ReportView,
+    report: &RunReport,
+    context: &RunOutputExtras<'_>,
+) -> Document {
+    let explanation = &context.explanation;
+    let findings: Vec<&Finding> = if view.is_verbose {
+        let causes = report.by_cause();
+        causes.iter().map(|cause| cause.findings[0]).collect()
+    } else {
+        let lacks_option = |main: &&Finding| !required_steps::names_option(main, explanation);
+        report
+            .main_finding()
+            .filter(lacks_option)
+            .into_iter()
+            .collect()
+    };
+
+    let commands = findings
+        .into_iter()
+        .flat_map(|finding| required_steps::commands(finding, report, explanation));
+    let entry =
+        |(words, text): (String, &str)| paragraph(context.names.apply(&words)) + command(text);
+    let without_steps: Document = commands.unique().map(entry).collect();
+
+    let keep = context
+        .keep
+        .as_ref()
+        .map(|keep| next_command("To keep this seed for CI:", keep));
+    fix::next_command(explanation.fix.as_ref()) + without_steps + keep
+}
+
+impl<'a> RunOutputExtras<'a> {
+    pub fn causes(&'a self, view: ReportView, report: &'a RunReport) -> RunCauses<'a> {
+        RunCauses {
+            view,
+            report,
+            worst_harm: report.harm.as_ref().and_then(|harm| harm.worst),
+            explanation: &self.explanation,
+            names: &self.names,
+            fail_on: self.fail_on,
+        }
+    }
+}
+
+/// Adds the harm, its causes and the fix.
+pub fn add_causes(
+    layout: &mut OneScreenReport,
+    view: ReportView,
+    report: &RunReport,
+    context: &RunOutputExtras<'_>,
+) {
+    if let Some(text) = &context.first_warning {
+        let brief = warning(context.brief_warning.unwrap_or(text));
+        layout.shortenable(PartRank::Warning, warning(text), brief);
+    }
+    // Otherwise the first sentence could be that all commands were served.
+    if report.commands.issued > 0 && report.causes.contains_key(CheckId::ProgramFailed.name()) {
+        layout.required(line("A program failed."));
+    }
+    let opening = SummaryOpening::of_run(report, &context.explanation);
+    let wrap = |text: &String| paragraph(context.names.apply(text));
+    let caveats = opening
+        .caveats
+        .iter()
+        .map(wrap)
+        .collect::<Document>()
+        .classed("caveat");
+    match excused_steps(report) {
+        Some(sentence) => layout.shortenable(PartRank::MainDetail, caveats, wrap(&sentence)),
+        None => layout.required(caveats),
+    }
+    layout.required(wrap(&opening.impact).classed("answer"));
+    if report.stopped.is_none() && report.steps.iter().any(StepReport::failed) {
+        let advice = "Fix the step that failed, or give it \"may_fail\": true.";
+        layout.optional(PartRank::MainDetail, paragraph(advice));
+    }
+
+    let causes = context.causes(view, report);
+    if view.is_verbose {
+        causes.add_outages(layout, true);
+        layout.required(list_findings(&causes));
+        layout.required(bounces::table(report, false));
+        causes.add_fix(layout);
+    } else {
+        let others = causes.add_main(layout);
+        causes.add_others(layout, &others);
+    }
+}
+
+/// Adds the programs' output, any known hazard and the warnings.
+pub fn add_remarks(
+    layout: &mut OneScreenReport,
+    view: ReportView,
+    report: &RunReport,
+    context: &RunOutputExtras<'_>,
+) {
+    for message in report.traffic.iter().filter_map(traffic::repeated_message) {
+        layout.required(gap() + paragraph(message));
+    }
+    for (name, execution) in executions::named(&report.programs) {
+        // A program without a scenario starts its own servers. A test suite of that kind runs many
+        // commands that are meant to fail.
+        if view.is_verbose || report.scenario != NO_SCENARIO {
+            layout.optional(
+                PartRank::Warning,
+                executions::failed_children(&name, execution, view.is_verbose),
+            );
+        }
+        layout.optional(
+            PartRank::Evidence,
+            executions::output_tail(&name, execution, view.is_verbose),
+        );
+    }
+
+    if let Some(title) = context.hazard {
+        layout.required(gap() + paragraph(audit::hazard_sentence(title)));
+    }
+
+    let others = context.warnings.iter();
+    let others = others.filter(|warning| Some(*warning) != context.first_warning.as_ref());
+    for (index, text) in others.enumerate() {
+        let lead = Document::from((index == 0).then(gap));
+        layout.optional(PartRank::Warning, lead + warning(text));
+    }
+}
+
+/// Counts the steps that did not take effect, if the scenario allows each of them to fail and nothing
+/// else limits the verdict.
+fn excused_steps(report: &RunReport) -> Option<String> {
+    let has_gap = report.stopped.is_some()
+        || report.steps.iter().any(StepReport::failed)
+        || report
+            .findings
+            .iter()
+            .any(|finding| finding.check.is_inconclusive());
+
+    let missed = count_missed_steps(report.steps.iter(), "step")?;
+    (!has_gap).then(|| format!("{missed} (see --verbose)."))
+}
+
+/// Adds the chart and the figures.
+pub fn add_figures(
+    layout: &mut OneScreenReport,
+    view: ReportView,
+    report: &RunReport,
+    context: &RunOutputExtras<'_>,
+) {
+    layout.required(gap());
+    if let Some(chart) = context.chart {
+        let rows = |has_series| lines(chart::rows(chart, MAX_CHART_NODES, has_series));
+        layout.first_fitting(
+            PartRank::Chart,
+            vec![rows(true), rows(false), Document::default()],
+        );
+    }
+    let figures = RunOrSweepMetrics::of_run(report).explained(&context.explanation);
+    layout.optional(PartRank::Figures, figure_rows(view.is_verbose, &figures));
+    layout.required(unvalidated_row(report.not_compared.as_deref()));
+    layout.required(not_judged_row(report.real_servers.as_ref()));
+    layout.required(programs::rows(&report.programs));
+    layout.required(unused_choices_row(&report.unmet_choices));
+
+    let groups = latency::groups_of_run(report);
+    if view.is_verbose {
+        layout.required(programs::approximations_row(&report.programs));
+        layout.required(programs::processor_row(&report.programs));
+        layout.required(verbose_details(report));
+        layout.required(latency::table(view, &groups));
+    } else if outages::notable(&context.explanation).is_empty() {
+        layout.optional(PartRank::Figures, latency::outages(&groups));
+    }
+    layout.required(lines(context.more));
+
+    if view.is_verbose {
+        layout.required(gap() + fact("scenario", &report.scenario_hash));
+    } else {
+        let more = if report.scenario == NO_SCENARIO {
+            "--keep-files DIR saves the files"
+        } else {
+            "`rebound report` writes a page"
+        };
+        layout.optional(
+            PartRank::Evidence,
+            fact("more", format!("--verbose prints details; {more}")),
+        );
+    }
+
+    // A flagged run is repeated even without `--verify`.
+    let reproduced = if context.verified || report.verdict == Verdict::Flagged {
+        " (reproduced)"
+    } else {
+        ""
+    };
+    layout.required(fact_with(
+        "trace",
+        line(format!("{}{reproduced}", report.trace_hash)),
+    ));
+}
+
+/// Returns the figures that only `--verbose` prints.
+fn verbose_details(report: &RunReport) -> Document {
+    let opened = format!("{} opened", grouped(report.connections_opened));
+    let mut text = fact("events", events(report)) + fact("connections", opened);
+    for step in &report.steps {
+        let outcome = step.reason.as_deref().unwrap_or("took effect");
+        text += fact(
+            &format!("timeline[{}]", step.index),
+            format!("{}: {outcome}", step.action),
+        );
+    }
+    text
+}
+
+/// Lists the scheduled choices that the run never reached, if there are any.
+fn unused_choices_row(choices: &[String]) -> Document {
+    const MAX_NAMED: usize = 10;
+    if choices.is_empty() {
+        return Document::default();
+    }
+    let named = abridged(
+        &choices[..choices.len().min(MAX_NAMED)],
+        choices.len() as u64,
+    );
+    let what = format!("never used: {named}; they come from another scenario or version");
+    fact("choices", what)
+}
+
+/// The most findings to print for one cause. The JSON output has more.
+const PRINTED_PER_CAUSE: usize = 2;
+
+/// Lists the findings by cause, starting with the most important check.
+fn list_findings(causes: &RunCauses<'_>) -> Document {
+    let mut text = Document::default();
+    for group in causes.report.by_cause() {
+        let printed = group.findings.len().min(PRINTED_PER_CAUSE);
+        for finding in &group.worst_first()[..printed] {
+            text += causes.with_background(finding) + causes.exchange(finding);
+            text += chain(causes.view, &finding.chain);
+        }
+        let Some(count) = group.count else {
+            continue;
+        };
+        let left = count.findings.saturating_sub(printed as u64);
+        let more = (left > 0).then(|| format!("and {} more like it", grouped(left)));
+        let clients = (count.clients > printed as u64)
+            .then(|| format!("{} clients in all", grouped(count.clients)));
+        let more: Vec<String> = more.into_iter().chain(clients).collect();
+        if !more.is_empty() {
+            text += line(more.join("; "));
+        }
+    }
+    text
+}

@@ -1,0 +1,305 @@
+//! The parts of a sweep's document that its report determines.
+
+use std::iter::once;
+
+use itertools::Itertools;
+use rebound_batch::explain::ExplainedOutage;
+use rebound_sim::results::{ChainLengthBucket, SweepReport, TruncatedSeedList, Verdict};
+use rebound_sim::scenario::programs::ProgramReport;
+
+use super::format::{
+    RunOrSweepMetrics, abridged, count, figure_rows, grouped, not_judged_row, share,
+    unvalidated_row,
+};
+use super::summary::owners::owner_names;
+use super::summary::{OneScreenReport, PartRank, SummaryOpening, findings};
+use super::{latency, programs, width};
+use crate::output::{ReportView, Style};
+use crate::render::document::{
+    Cell, Document, RichText, Table, fact, fact_with, gap, line, lines, paragraph, paragraphs,
+};
+
+/// The most seeds that a row names without `--verbose`.
+const BRIEF_SEEDS: usize = 10;
+
+/// A sweep's figures, with the parts that its report lacks.
+pub struct SweepFigures<'a> {
+    pub report: &'a SweepReport,
+    pub requested_seeds: u64,
+    /// The section that compares it with earlier reports.
+    pub since: Document,
+    pub speed: Option<String>,
+    pub programs: Vec<ProgramReport>,
+}
+
+/// Returns the caveats and the harm. The `featured` seed and its `outage` are explained after them.
+pub fn opening(
+    report: &SweepReport,
+    requested_seeds: u64,
+    featured: Option<u64>,
+    outage: Option<&ExplainedOutage>,
+) -> Document {
+    let mut opening = SummaryOpening::of_sweep(report, outage);
+    if report.seeds.done < requested_seeds {
+        let done = seeds_done(report, requested_seeds);
+        opening
+            .caveats
+            .insert(0, format!("The sweep is incomplete ({done})."));
+    }
+    if let Some(seed) = featured {
+        opening.impact += &format!(" Seed {seed} is explained below.");
+    }
+    paragraphs(opening.caveats).classed("caveat") + paragraph(opening.impact).classed("answer")
+}
+
+impl SweepFigures<'_> {
+    /// Adds the findings by check, the seeds that are worth a look, and the figures.
+    pub fn add_to(&self, layout: &mut OneScreenReport, view: ReportView) {
+        let report = self.report;
+        layout.shortenable(
+            PartRank::MainDetail,
+            findings_table(view, report),
+            name_checks(report),
+        );
+        layout.required(self.since.clone() + gap() + seed_lists(view, report));
+        layout.optional(PartRank::Evidence, worst_rows(view, report));
+        self.add_totals(layout, view);
+
+        let groups = latency::groups_of_sweep(report);
+        if view.is_verbose {
+            layout.required(programs::processor_row(&self.programs));
+            layout.required(latency::table(view, &groups));
+            layout.required(longest_chains(view, report) + gap());
+        } else {
+            layout.optional(PartRank::Remark, latency::outages(&groups));
+            layout.optional(
+                PartRank::Figures,
+                fact("more", "--verbose prints all figures"),
+            );
+        }
+        layout.required(hashes(view, report));
+    }
+
+    /// Adds the rows of the totals. The required ones limit what the result claims.
+    pub fn add_totals(&self, layout: &mut OneScreenReport, view: ReportView) {
+        let report = self.report;
+        let style = (report.seeds.done < self.requested_seeds).then_some(Style::Warning);
+        let done = RichText::styled(style, seeds_done(report, self.requested_seeds));
+        layout.optional(PartRank::Figures, fact_with("seeds", line(done)));
+        layout.optional(PartRank::Figures, fact("verdicts", verdicts(report)));
+
+        let steps = report.steps.iter().map(|step| {
+            let applied = grouped(step.applied);
+            let runs = count(step.runs, "seed");
+            let text = format!("{}: took effect in {applied} of {runs}", step.action);
+            fact(&format!("timeline[{}]", step.index), text)
+        });
+        layout.optional(PartRank::Figures, steps.collect::<Document>());
+
+        let at_risk = report.notable_runs.harm.writes_at_risk;
+        let figures = RunOrSweepMetrics::of_sweep(report).with_risk(at_risk);
+        layout.optional(PartRank::Figures, figure_rows(view.is_verbose, &figures));
+        if let Some(speed) = &self.speed {
+            layout.optional(PartRank::Remark, fact("speed", speed).only_in_terminal());
+        }
+
+        layout.required(unvalidated_row(report.not_compared.as_deref()));
+        layout.required(not_judged_row(report.real_servers.as_ref()));
+        layout.required(programs::rows(&self.programs));
+    }
+}
+
+pub fn hashes(view: ReportView, report: &SweepReport) -> Document {
+    let scenario = view
+        .is_verbose
+        .then(|| fact("scenario", &report.scenario_hash));
+    Document::from(scenario) + fact("digest", &report.digest)
+}
+
+/// Returns the overall verdict. An unfinished sweep is never clean, since any missing seed could be
+/// flagged.
+pub fn verdict(report: &SweepReport) -> Verdict {
+    let verdicts = &report.verdicts;
+    if verdicts.flagged > 0 {
+        Verdict::Flagged
+    } else if verdicts.inconclusive > 0 || report.seeds.done < requested_seeds(report) {
+        Verdict::Inconclusive
+    } else {
+        Verdict::Clean
+    }
+}
+
+/// Returns the number of seeds requested.
+pub fn requested_seeds(report: &SweepReport) -> u64 {
+    let number = |text: &str| text.parse::<u64>().unwrap_or(0);
+    number(&report.seeds.to).saturating_sub(number(&report.seeds.from))
+}
+
+/// Formats progress such as `40 of 100 done: stopped early`.
+pub fn seeds_done(report: &SweepReport, requested: u64) -> String {
+    let done = report.seeds.done;
+    let early = if done < requested {
+        ": stopped early"
+    } else {
+        ""
+    };
+    format!("{} of {} done{early}", grouped(done), grouped(requested))
+}
+
+/// Formats the number of runs with each verdict.
+pub fn verdicts(report: &SweepReport) -> String {
+    format!(
+        "{} clean, {} flagged ({}), {} inconclusive",
+        grouped(report.verdicts.clean),
+        grouped(report.verdicts.flagged),
+        share(report.verdicts.flagged, report.seeds.done),
+        grouped(report.verdicts.inconclusive)
+    )
+}
+
+/// Lists the seeds with the longest chains, unless no command was redirected twice.
+pub fn worst(report: &SweepReport) -> Option<String> {
+    if report.hops.max_chain <= 1 {
+        return None;
+    }
+    let worst = report.worst_seeds.iter();
+    let worst = worst.map(|worst| format!("{} ({})", worst.seed, worst.max_chain));
+    let worst = worst.collect::<Vec<_>>().join(", ");
+    Some(format!("{worst}: seed (longest chain)"))
+}
+
+/// Returns the checks that have findings, the worst harm first.
+fn ranked_checks(report: &SweepReport) -> impl Iterator<Item = (&String, &u64)> {
+    let checks = report.findings.iter();
+    checks.sorted_by_key(|(check, _)| findings::typical_harm(check))
+}
+
+/// Returns the sentence that stands for the table of findings, unless only one check has any.
+fn name_checks(report: &SweepReport) -> Document {
+    if report.findings.len() < 2 {
+        return Document::default();
+    }
+    let describe = |(check, _): (&String, &u64)| {
+        let seeds = report.finding_seeds.get(check).copied().unwrap_or(0);
+        format!("{check} in {}", count(seeds, "seed"))
+    };
+    let checks = ranked_checks(report).map(describe).join(", ");
+    gap() + paragraph(format!("Found: {checks}."))
+}
+
+/// Returns a row for each check and each of its causes.
+fn findings_table(view: ReportView, report: &SweepReport) -> Document {
+    if report.findings.is_empty() {
+        return Document::default();
+    }
+
+    let mut table = Table::new("Findings of each check in all runs")
+        .text("check")
+        .numbers(["seeds", "", "findings"])
+        .texts(["first seed", "owner"]);
+    let runs = report.seeds.done;
+    let mut push = |label: RichText, seeds, findings, first_seed: &str, owner: &str| {
+        table.row([
+            label.into(),
+            Cell::count(seeds),
+            Cell::from(share(seeds, runs)).bar(seeds as f64 / runs.max(1) as f64),
+            Cell::count(findings),
+            first_seed.into(),
+            owner.into(),
+        ]);
+    };
+
+    for (check, findings) in ranked_checks(report) {
+        let seeds = report.finding_seeds.get(check).copied().unwrap_or(0);
+        let first_seed = report.finding_first.get(check).map_or("", String::as_str);
+        push(check.into(), seeds, *findings, first_seed, "");
+        for (cause, tally) in report.causes.get(check).into_iter().flatten() {
+            let indent = if view.is_terminal() { "  " } else { "↳ " };
+            let owners = owner_names(&report.owners.of(check, Some(cause)));
+            push(
+                RichText::from(indent) + cause,
+                tally.runs,
+                tally.findings,
+                &tally.first_seed,
+                &owners,
+            );
+        }
+    }
+
+    // In a narrow terminal, the owner takes the place of the number of findings.
+    let aligned = table.aligned(view, 2).min_widths(&[18, 6, 6, 10]);
+    let is_narrow = aligned.width() > width::table();
+    let columns = (1..6).filter(|column| *column != 3 || !is_narrow);
+    gap() + Document::from(table).or_in_terminal(lines(aligned.render_columns(columns)))
+}
+
+/// Returns the rows that name the flagged and the inconclusive seeds.
+fn seed_lists(view: ReportView, report: &SweepReport) -> Document {
+    let note = findings::unlisted_seeds_note(&report.flagged_seeds).map(|note| fact("", note));
+    seed_row(view, "flagged", &report.flagged_seeds)
+        + note
+        + seed_row(view, "inconclusive", &report.inconclusive_seeds)
+}
+
+fn seed_row(view: ReportView, label: &str, seeds: &TruncatedSeedList) -> Document {
+    if seeds.count == 0 {
+        return Document::default();
+    }
+
+    let listed = if view.is_verbose || seeds.first.len() <= BRIEF_SEEDS {
+        abridged(&seeds.first, seeds.count)
+    } else {
+        abridged(&seeds.first[..BRIEF_SEEDS], seeds.count) + " (--verbose)"
+    };
+    fact(label, format!("seeds {listed}"))
+}
+
+/// Returns the rows that name the worst seeds.
+fn worst_rows(view: ReportView, report: &SweepReport) -> Document {
+    let mut rows = Document::default();
+    for (label, seed, harm) in findings::worst_runs(&report.notable_runs) {
+        rows += fact(label, format!("{harm}, in seed {seed}"));
+    }
+    if view.is_verbose {
+        rows += worst(report).map(|worst| fact("worst", worst));
+    }
+    rows
+}
+
+/// Returns a histogram of the runs by their longest redirect chain.
+fn longest_chains(view: ReportView, report: &SweepReport) -> Document {
+    const NAME: &str = "the longest chain of each seed";
+    let label = |lengths: &ChainLengthBucket| match (lengths.from, lengths.to) {
+        (0, _) => "none".to_owned(),
+        (from, to) if from == to => grouped(from),
+        (from, to) => format!("{} to {}", grouped(from), grouped(to)),
+    };
+    let chains = &report.longest_chains;
+    let Some(most) = chains.iter().map(|lengths| lengths.seeds.max(1)).max() else {
+        return Document::default();
+    };
+
+    let mut table = Table::new(NAME).numbers(["redirects", "seeds", ""]);
+    for lengths in chains {
+        table.row([
+            label(lengths).into(),
+            Cell::count(lengths.seeds).bar(lengths.seeds as f64 / most as f64),
+            share(lengths.seeds, report.seeds.done).into(),
+        ]);
+    }
+
+    let aligned = table.aligned(view, 2).min_widths(&[0, 0, 6]);
+    let room = width::narrow().saturating_sub(aligned.width() + 2).max(1);
+    let bars = chains.iter().map(|lengths| {
+        let length = u128::from(lengths.seeds) * room as u128 / u128::from(most);
+        // Even the smallest bucket gets a visible bar.
+        format!("  {}", "█".repeat((length as usize).max(1)))
+    });
+
+    let mut text = format!("  {NAME}\n");
+    // The table's header has no bar.
+    for (line, bar) in aligned.lines().zip(once(String::new()).chain(bars)) {
+        text += &format!("{line}{bar}\n");
+    }
+    gap() + Document::from(table).or_in_terminal(lines(text))
+}
