@@ -14,5 +14,5 @@ pub mod warnings;
 pub mod worst_seed;
 
 pub use abbreviations::{Abbreviations, short_time};
-pub use layout::{OneScreenReport, PartRank, paragraph};
+pub use layout::{OneScreenReport, PartRank};
 pub use opening::{SummaryOpening, step_count};
