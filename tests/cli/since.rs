@@ -105,7 +105,7 @@ fn ci_formats_report_the_status_of_findings() {
         [annotations, lab.read("j"), lab.read("s"), lab.read("m")]
     };
     for text in sweep("8.0.0-rc1", "two") {
-        let text = text.replace(['|', ':'], " ");
+        let text = text.replace(['*', ':'], " ");
         let words: Vec<&str> = text.split_whitespace().collect();
         assert!(
             words.join(" ").contains(&format!("new {FINDING}")),
@@ -136,7 +136,7 @@ fn a_page_shows_new_findings() {
     let (_, told) = lab.json(&["report", "two", "three", "--out", "page.html"]);
     assert_eq!(told["findings"][0]["course"], "new");
     assert_eq!(told["findings"][0]["hops"], "A B A");
-    assert!(html.contains("Since the last report") && html.contains("regressed"));
+    assert!(html.contains("since the last report") && html.contains("regressed"));
     let (_, _, html) = page(&["one", "two"]);
     assert!(html.contains("resolved"));
     let ended = lab.run(&["report", "one", CLEAN]);

@@ -95,7 +95,16 @@ fn the_page_of_a_check_or_a_sweep_is_written() {
                 .code,
             0
         );
-        assert_eq!(lab.read("one.html"), lab.read("two.html"));
+
+        // Only the command itself has the scenario, with which it explains more.
+        let [direct, stored] = ["one.html", "two.html"].map(|file| {
+            let page = lab.read(file);
+            let (verdict, rest) = page.split_once("</h1>").unwrap();
+            let (_, figures) = rest.rsplit_once("class=\"shares\"").unwrap();
+            let (_, tables) = figures.split_once("<table").unwrap();
+            format!("{verdict}{tables}")
+        });
+        assert_eq!(direct, stored);
     }
 }
 
