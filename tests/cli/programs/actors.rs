@@ -305,7 +305,7 @@ fn other_writes_do_not_end_the_outage_of_a_missing_script() {
     assert!(run["groups"][0]["writes"]["longest_outage_ns"].as_u64() > Some(13_000_000_000));
     assert_in_order(
         &run["findings"].to_string(),
-        &["errors: the client got", "NOSCRIPT"],
+        &["error: the client got", "NOSCRIPT"],
     );
 }
 
@@ -314,7 +314,7 @@ fn readonly_through_localhost_has_a_remedy() {
     let test = "test --version 9.1 --duration 5s --max-time 0 --failover planned";
     let cases = [
         ("", "Close the connection after a READONLY error"),
-        ("exits", "Catch the error"),
+        ("exits", "catch it and retry"),
     ];
     for (mode, remedy) in each_in_ci(2, cases) {
         let command = format!("{test} -- python3 -S app.py keeps_connection {mode}");

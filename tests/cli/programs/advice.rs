@@ -73,12 +73,12 @@ fn the_settings_that_the_traffic_shows_are_marked() {
 }
 
 #[test]
-fn an_upgrade_comes_before_an_option_that_the_version_lacks() {
+fn an_option_that_the_version_lacks_is_left_out_with_the_reason() {
     let text = advice("library=ioredis version=5.3.2", 1);
     assert_in_order(
         &text,
         &[
-            "Upgrade ioredis to",
+            "The whole recipe needs ioredis",
             "5.3.2",
             "the recipe fixes silent-host",
             "keepAlive",
@@ -211,10 +211,7 @@ fn a_backoff_beyond_the_records_ttl_is_the_programs_delay() {
     let text = output(&lab(), command, 1);
     assert_in_order(
         &text,
-        &[
-            "resolved to an old address",
-            "had sent no such request since `old` refused",
-        ],
+        &["resolved to an old address", "had sent no such request"],
     );
 }
 

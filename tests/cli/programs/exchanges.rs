@@ -67,7 +67,7 @@ fn a_client_that_gives_up_shows_its_last_dials_and_the_restart_that_it_missed() 
             "dials a: refused (3 times, until",
             "no request for a key follows",
             "`a` restarts at 4.",
-            "and the client never dials or asks it after that",
+            "and the client never reaches it after that",
         ],
     );
 }

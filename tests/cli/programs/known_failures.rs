@@ -141,7 +141,7 @@ fn a_known_exit_hides_neither_another_error_nor_its_outage() {
         3,
         &["the limit may be exceeded"],
     );
-    assert_in_order(&FRAGILE_CRASH, &["Catch the error"]);
+    assert_in_order(&FRAGILE_CRASH, &["catch it and retry"]);
     lab.write("old.json", &FRAGILE_CRASH);
     lab.write("handler.py", "raise SystemExit('money is missing')");
     assert_test(

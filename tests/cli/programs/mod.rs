@@ -25,6 +25,7 @@ mod known_failures;
 mod leaks;
 mod loops;
 pub mod managed;
+mod near_misses;
 pub mod network;
 mod new_output;
 pub mod observing;
@@ -251,7 +252,7 @@ fn pages_show_output_as_text_and_stored_results_start_no_program() {
         0,
     );
     let page = lab.read("run.html");
-    assert_in_order(&page, &["app/one", "Program output", "&lt;b&gt;token"]);
+    assert_in_order(&page, &["Program output", "&lt;b&gt;token", "app/one"]);
     assert!(!page.contains("<b>token"));
     output(&lab, "run s.json --format json -- false > run.json", 1);
     assert_in_order(
@@ -271,8 +272,9 @@ fn a_page_leads_with_a_programs_failure() {
     assert_in_order(
         &lab.read("run.html"),
         &[
-            "exited with code 7",
+            "A program failed.",
             "No writes lost",
+            "exited with code 7",
             "calls failed</dt><dd>unknown",
             "What happened to app",
         ],

@@ -184,7 +184,7 @@ impl FittedRecipe {
         priced
     }
 
-    /// Returns the advice to upgrade or to check the version, if an option needs a newer library.
+    /// Names the version of the library that the options need, unless the program has it.
     fn version_note(&self) -> Option<String> {
         let of_options = self.harmless_options().map(|option| option.scope.since);
         let needed = of_options.max()?.max(self.recipe.header.requires)?;
@@ -200,15 +200,12 @@ impl FittedRecipe {
             return None;
         }
 
-        let mut advice = format!("Upgrade {client} to {needed} or later first");
-        if self.library.built_on.is_some() {
-            // A framework can pin the version of its client.
-            advice += &format!(", with a {name} that allows it");
-        }
+        // That version need not cure the failure, so the note does not advise it.
+        let fact = format!(
+            "The whole recipe needs {client} {needed} or later. The program's version reads {installed}"
+        );
         if self.usage.predates(self.recipe.header.requires) {
-            return Some(format!(
-                "{advice}. Its version reads {installed}, with which the recipe does not work."
-            ));
+            return Some(format!("{fact}, with which the recipe does not work."));
         }
 
         let lacking = self
@@ -218,8 +215,7 @@ impl FittedRecipe {
             .unique()
             .join(", ");
         Some(format!(
-            "{advice}, and test again. Its version reads {installed}, so the recipe leaves out \
-             options for {lacking}."
+            "{fact}, so the options for {lacking} are left out."
         ))
     }
 

@@ -1,9 +1,11 @@
 //! The redirects, connection attempts and dropped jobs of a program, which do harm even in a short outage.
 
 use rebound_diagnosis::report::ExplainedOutage;
+use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use rebound_scenario::scenario::programs::requests::{DroppedJob, ProgramRequest};
+use rebound_scenario::scenario::programs::wire_state::ConnectionSetting;
 
 use crate::database_change::DatabaseChange;
 use crate::observation::TrialRun;
@@ -36,6 +38,8 @@ pub struct ProgramChurn {
     /// The first job that a worker popped around the start of an outage, and did not finish.
     pub dropped_job: Option<DroppedJob>,
     pub database_changes: Vec<DatabaseChange>,
+    /// A request that a replica kept redirecting for lack of `READONLY`, with the count.
+    pub redirected_reads: Option<(String, u64)>,
 }
 
 impl TrialRun {
@@ -54,10 +58,25 @@ impl TrialRun {
         Some(ProgramChurn {
             ignored_redirects,
             storm: self.storm(outages),
+            redirected_reads: self.redirected_reads(&is_own),
             busy_loop: self.longest_loop(is_own),
             dropped_job: self.dropped_job(outages),
             database_changes,
         })
+    }
+
+    /// A correct client may need a moment to learn that a node has become a replica.
+    fn redirected_reads(&self, is_own: impl Fn(Time) -> bool) -> Option<(String, u64)> {
+        for lost in self.plan.visit.as_ref()?.lost_settings() {
+            if let ConnectionSetting::Readonly { redirects, last_at } = lost.setting
+                && lost.since >= self.began_at()
+                && is_own(lost.since)
+                && last_at > lost.since + REACTION_TIME
+            {
+                return Some((lost.request.clone(), redirects));
+            }
+        }
+        None
     }
 
     /// A worker may also skip a job for a reason of its own, so only one near an outage counts.

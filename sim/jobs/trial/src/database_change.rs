@@ -13,6 +13,8 @@ pub struct DatabaseChange {
     /// The database after the reconnect.
     pub database: u32,
     pub since: Time,
+    /// True if the requests wait for an element.
+    pub is_blocking: bool,
     /// The explanation, as a sentence.
     pub why: String,
 }
@@ -33,6 +35,7 @@ impl DatabaseChange {
                     request: lost.request.clone(),
                     database: after,
                     since: lost.since,
+                    is_blocking: lost.is_blocking,
                     why: Wording(plan).lost_setting(lost),
                 });
             }

@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::churn::ProgramChurn;
-use crate::figures::FailoverFigures;
+use crate::figures::{FailoverFigures, OutageLength};
 use crate::output::NewOutput;
 use crate::rhythm::RequestSilence;
 use crate::stall::StallTimeouts;
@@ -304,10 +304,22 @@ impl TrialFacts {
         }
     }
 
+    /// Returns whether a worker waits where it gets no element, although its pop seems served.
+    pub(crate) fn waits_in_other_database(&self) -> bool {
+        let mut changes = self.churn.iter().flat_map(|churn| &churn.database_changes);
+        changes.any(|change| change.is_blocking)
+    }
+
     /// Returns the figures that a row shows. A regular request that never resumes has an outage to
     /// the end, although the program's other requests are served again.
     pub fn reported_figures(&self) -> FailoverFigures {
         let mut figures = self.figures.clone();
+
+        if self.waits_in_other_database() {
+            let [writes, _] = figures.outages();
+            figures.write_outage = Some(writes.worst(OutageLength::AtLeastNs(0)));
+        }
+
         // A supervisor restarts a program that cannot start.
         if self.is_at_start || self.neglected_work().is_empty() {
             return figures;

@@ -39,7 +39,7 @@ impl TrialRun {
         let lost = clients.lost_settings().iter();
         let harmful = lost.filter(|lost| match lost.setting {
             ConnectionSetting::Database { .. } => false,
-            ConnectionSetting::Resp3 | ConnectionSetting::Readonly => true,
+            ConnectionSetting::Resp3 | ConnectionSetting::Readonly { .. } => true,
             ConnectionSetting::User(_) | ConnectionSetting::RedirectCapability => {
                 lost.error_code.is_some()
             }

@@ -229,7 +229,7 @@ impl ClientView<'_> {
         }
         let is_cut = |(id, _)| state.is_cut(self.requests.from, state.plan.sentinel_host(id));
         let obstacle = match self.last_contact {
-            Some((peer, ContactOutcome::Pending)) if self.is_stalled => {
+            Some((peer, ContactOutcome::Pending(_))) if self.is_stalled => {
                 Unreachable(PathProblem::UnansweredDiscovery(peer))
             }
             _ if state.running_sentinels().all(is_cut) => Unreachable(PathProblem::NoSentinel),
@@ -377,7 +377,9 @@ impl ClientView<'_> {
         let known = self.knowledge(state);
 
         // A lookup matters only to a connection that was opened after the change.
-        let lookup = if self.dialled_at > state.routing_changed_at {
+        let lookup = if self.dialled_at > state.routing_changed_at
+            && !self.is_lookup_of_other_node(state, old)
+        {
             self.expired_lookup(state)
         } else {
             None

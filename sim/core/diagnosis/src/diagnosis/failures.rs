@@ -6,7 +6,7 @@ use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::results::ReadOrWrite;
 use rebound_scenario::scenario::Plan;
-use rebound_server::valkey::{ErrorKind, NodeId, Reply};
+use rebound_server::valkey::{ErrorKind, Reply};
 
 use super::attempts::{AttemptFailure, FailedAttempt, FailureCount, ReplyWait};
 use super::obstacle::Obstacle::{self, Delay, Stale, Unreachable};
@@ -123,9 +123,9 @@ impl<'a> ClientView<'a> {
         let old = StaleTarget::Host(host);
         let evidence = Some((failure.clone(), total));
 
-        if failure.is_dial()
-            && let Some(lookup) = self.expired_lookup(state)
-        {
+        let node = state.plan.node_at(host);
+        let follows_lookup = failure.is_dial() && !self.is_lookup_of_other_node(state, node);
+        if follows_lookup && let Some(lookup) = self.expired_lookup(state) {
             let reason =
                 (self.keeps_relying_on(&lookup)).then_some(StayReason::NotAskedAgain(lookup));
 
@@ -141,7 +141,7 @@ impl<'a> ClientView<'a> {
             });
         }
 
-        if failure.is_dial()
+        if follows_lookup
             && !self.needs_no_lookup(state)
             && let Some(name) = self.last_lookup
             && let Some(obstacle) = self.lookup_obstacle(state, name)
@@ -152,19 +152,19 @@ impl<'a> ClientView<'a> {
             return obstacle;
         }
 
-        let able_node = state
-            .plan
-            .node_at(host)
-            .filter(|id| available.nodes.contains(id));
-        let has_moved = |id: NodeId| {
-            state.node(id).moved_to.is_some() && !state.node(id).has_fault(FaultKind::Refuse)
-        };
+        let able_node = node.filter(|id| available.nodes.contains(id));
+        if let Some(id) = node
+            && failure.is_dial()
+            && state.node(id).moved_to.is_some()
+            && !state.node(id).has_fault(FaultKind::Refuse)
+        {
+            let map = self.map_with_old_address(state, id);
+            if able_node.is_some() || (map.is_some() && state.is_running(id)) {
+                return Stale(Staleness::OldAddress(host, map));
+            }
+        }
 
         match (failure, able_node) {
-            (_, Some(id)) if failure.is_dial() && has_moved(id) => Stale(Staleness::OldAddress(
-                host,
-                self.map_with_old_address(state, id),
-            )),
             (AttemptFailure::Redirected(_), _) => Stale(Staleness::Stays {
                 old,
                 evidence,
@@ -343,14 +343,19 @@ impl<'a> ClientView<'a> {
 
         let (peer, step) = self.last_contact?;
         let obstacle = match step {
-            ContactOutcome::Pending => Unreachable(PathProblem::Unanswered(peer)),
+            ContactOutcome::Pending(over)
+                if over.end(&state.plan).is_none_or(|end| self.now < end) =>
+            {
+                Unreachable(PathProblem::Unanswered(peer))
+            }
             ContactOutcome::Answered(at, _) if at < available.since => return None,
             ContactOutcome::Answered(_, Reply::Redirect(_)) => {
                 Delay(ClientActivity::RedirectBackoff)
             }
-            ContactOutcome::Refused | ContactOutcome::Answered(..) => self
-                .idle_after_failure_obstacle()
-                .unwrap_or(Delay(ClientActivity::Idle)),
+            ContactOutcome::Pending(_) | ContactOutcome::Refused | ContactOutcome::Answered(..) => {
+                self.idle_after_failure_obstacle()
+                    .unwrap_or(Delay(ClientActivity::Idle))
+            }
         };
         Some(self.unless_misled(state, available, obstacle))
     }

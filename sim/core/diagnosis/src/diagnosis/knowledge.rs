@@ -122,6 +122,25 @@ impl ClientView<'_> {
         (is_wrong && self.now > query.asked_at + answer.latency + answer.ttl).then_some(query)
     }
 
+    /// Returns whether the last lookup gave only old addresses of other nodes, and so cannot be the
+    /// reason for a failure at `node`.
+    pub(super) fn is_lookup_of_other_node(
+        &self,
+        state: &DeploymentState,
+        node: Option<NodeId>,
+    ) -> bool {
+        let Some((name, known)) = self.last_lookup.zip(self.knowledge(state)) else {
+            return false;
+        };
+        let answers = known.lookups.get(&name).into_iter().flatten();
+        let mut addresses = answers.flat_map(|answer| &answer.addresses);
+        self.lookup_problem(state, name) == Some(LookupProblem::OldAddress)
+            && addresses.all(|address| {
+                let found = state.plan.addresses.node(*address);
+                found.is_some() && found != node
+            })
+    }
+
     /// Returns the last slot map that has reached a real client's process.
     fn last_slot_map(&self) -> Option<&SlotMapAnswer> {
         let maps = &self.slot_maps;

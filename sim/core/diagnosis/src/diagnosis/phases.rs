@@ -379,6 +379,13 @@ fn replay_instants(
     times.extend(changes.iter().map(|(at, _)| *at));
     times.extend(recorder.annotations.iter().map(|(at, ..)| *at));
     times.extend(answer_expiries(recorder, outage));
+    for (_, change) in changes {
+        if let ClientChange::Traffic(TrafficEvent::Dialled(over)) = change
+            && recorder.plan.is_external(outage.client)
+        {
+            times.extend(over.end(recorder.plan));
+        }
+    }
     times.extend(timers.instants());
     times.extend(failover_delays::instants(recorder));
     if let Some(silence) = silence_of(recorder.plan, outage) {

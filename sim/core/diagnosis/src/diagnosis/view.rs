@@ -15,12 +15,13 @@ use super::knowledge::{KnowledgeSource, queries_of, slot_maps_of};
 use super::servers::Requests;
 use crate::state::DeploymentState;
 use crate::state::recording::{ClientChange, OpenCommand, OutageRecorder};
-use crate::state::traffic::TrafficEvent;
+use crate::state::traffic::{PeerConnection, TrafficEvent};
 
 /// The outcome of a step that precedes an attempt: a dial, a request of the library, or a redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum ContactOutcome {
-    Pending,
+    /// It awaits an answer, unless this connection has ended.
+    Pending(PeerConnection),
     Refused,
     Answered(Time, Reply),
 }
@@ -184,7 +185,7 @@ impl<'a> ClientView<'a> {
         match event {
             // A request without a command is the library's own, such as a handshake.
             TrafficEvent::Dialled(over) | TrafficEvent::Sent(over, None) => {
-                self.last_contact = Some((over.peer, ContactOutcome::Pending));
+                self.last_contact = Some((over.peer, ContactOutcome::Pending(over)));
                 if state.plan.node_at(over.peer).is_some() {
                     self.dialled_at = over.dialled_at;
                 }

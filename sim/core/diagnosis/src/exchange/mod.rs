@@ -11,7 +11,7 @@ use rebound_engine::Time;
 use rebound_scenario::results::{CheckId, Finding};
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::wire_log::{
-    ConnectionEvent, RecoveryKind, WireEntry, WireLog, WireRequest,
+    ConnectionEvent, DialOutcome, RecoveryKind, WireEntry, WireLog, WireRequest,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -59,7 +59,7 @@ pub struct ServerRecovery {
     pub kind: RecoveryKind,
     /// The virtual time, in nanoseconds.
     pub at_ns: u64,
-    /// The client's first dial or request there from then on. Missing if there was none.
+    /// The client's first dial or request from then on that the node answered. Missing if there was none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contacted_at_ns: Option<u64>,
 }
@@ -167,11 +167,10 @@ fn find_recovery(plan: &Plan, episode: &Episode<'_>) -> Option<ServerRecovery> {
 
     let server = plan.node_name(node);
     let contact = log.entries.iter().find(|entry| {
-        let is_own = matches!(
-            entry.event,
-            ConnectionEvent::Dial(_) | ConnectionEvent::Requests { .. }
-        );
-        is_own && entry.at_ns >= at.0 && entry.server == server
+        // An unanswered dial may have gone to an address that the node has left.
+        let is_answered = entry.event == ConnectionEvent::Dial(DialOutcome::Connected)
+            || entry.requests().iter().any(|one| one.reply.is_some());
+        is_answered && entry.at_ns >= at.0 && entry.server == server
     });
     Some(ServerRecovery {
         server: server.to_owned(),

@@ -182,6 +182,15 @@ pub(super) fn select(episode: &Episode<'_>, only_failures: bool) -> (Vec<WireEnt
         lesser.rank = EntryRank::Query;
     }
 
+    // A client that has closed its connections after the last failure waits for nobody.
+    let failed_at = episode.log.entries[episode.last].at_ns;
+    if let Some(close) = chosen.iter_mut().find(|ranked| {
+        ranked.entry.event == ConnectionEvent::Close(ClosingEnd::Client)
+            && ranked.entry.last_at_ns >= failed_at
+    }) {
+        close.rank = close.rank.min(EntryRank::Failure);
+    }
+
     let is_previous = |entry: &WireEntry| entry.connection == later[0].connection;
     if !episode.is_closed
         && episode.is_failure(&later[0])

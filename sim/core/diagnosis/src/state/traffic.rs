@@ -7,6 +7,7 @@ use rebound_client::CommandOutcome;
 use rebound_engine::Time;
 use rebound_net::{ConnId, ConnectFailure, HostId, TcpEvent};
 use rebound_scenario::results::ReadOrWrite;
+use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::programs::sockets::is_handshake_message;
 use rebound_server::valkey::{CommandKind, ErrorKind, Message, NodeId, Reply, Request, RequestTag};
 
@@ -32,6 +33,15 @@ pub(crate) struct PeerConnection {
     pub(crate) dialled_at: Time,
     /// Its last request is `ASKING`, or directly follows one.
     pub(crate) is_asking: bool,
+}
+
+impl PeerConnection {
+    /// Returns the time at which it ends, if it is a real client's. The trace lacks the client's
+    /// own close.
+    pub(crate) fn end(self, plan: &Plan) -> Option<Time> {
+        let clients = plan.visit.as_ref()?;
+        clients.connection_end(self.peer, self.dialled_at)
+    }
 }
 
 /// An event at the client's end. A message without a command is the library's own, such as a

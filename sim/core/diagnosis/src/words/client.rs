@@ -52,7 +52,7 @@ impl Wording<'_> {
     }
 
     pub(crate) fn unused_connection(name: &str) -> String {
-        format!("{name} had a working connection again, but had not resumed its work")
+        format!("{name} had connected again, but had not resumed its work")
     }
 
     fn delivery_problem(self, name: &str, id: NodeId, problem: DeliveryProblem) -> PhaseClause {
@@ -120,6 +120,8 @@ impl Wording<'_> {
         use ClientActivity::*;
         match *activity {
             Idle => clause!("{name} had not sent its next command"),
+            // The wire does not show that the failure is the reason for a real client's silence.
+            IdleAfter(_) if self.0.visit.is_some() => clause!("{name} had sent no such request"),
             IdleAfter(ref last) => {
                 clause!(
                     "{name} had sent no such request since {}",
@@ -364,7 +366,7 @@ impl Wording<'_> {
             LegReason::Replica(Some(at)) => format!("{node}, a replica since {at}, {answer}"),
             LegReason::NotImporting => format!("{node} was not importing it, and {answer}"),
             LegReason::WithoutAsking => {
-                format!("{node} got the command without ASKING, and {answer}")
+                format!("{node} got no ASKING directly before the command, and {answer}")
             }
             LegReason::Unstated => format!("{node} {answer}"),
         };

@@ -15,22 +15,22 @@ use crate::state::SlotAssignment;
 use crate::state::setslot_waits::SetSlotWait;
 
 impl Wording<'_> {
-    /// Describes the path of a chain, and its diagnosis if that is known.
-    pub fn redirect_chain(self, hops: &[TrackedRedirect], why: &RedirectLoopDiagnosis) -> String {
-        let count = self.redirect_count(hops);
+    /// Describes the path of a chain of `redirects`, and its diagnosis if that is known.
+    pub fn redirect_chain(
+        self,
+        redirects: usize,
+        hops: &[TrackedRedirect],
+        why: &RedirectLoopDiagnosis,
+    ) -> String {
+        let count = format!(
+            "The command got {} redirects in a row ({}).",
+            grouped(redirects as u64),
+            self.redirect_path(hops)
+        );
         match self.redirect_cause(hops, why) {
             Some(cause) => format!("{count} {cause}."),
             None => count,
         }
-    }
-
-    /// Describes the length and the path of a chain.
-    fn redirect_count(self, hops: &[TrackedRedirect]) -> String {
-        format!(
-            "The command got {} redirects in a row ({}).",
-            grouped(hops.len() as u64),
-            self.redirect_path(hops)
-        )
     }
 
     /// Says why a node had not applied `CLUSTER SETSLOT` at `time`. The sentence has a leading space.
@@ -70,14 +70,9 @@ impl Wording<'_> {
         }
 
         let mut followed = hops.iter().filter(|hop| hop.route == HopRoute::Followed);
-        let mistake = followed.find_map(|hop| match hop.asking? {
-            AskingPlace::Absent => Some(" The client followed ASK without sending ASKING."),
-            AskingPlace::InsideTransaction => {
-                Some(" The client sent ASKING after MULTI, but it only takes effect before MULTI.")
-            }
-            AskingPlace::Before => None,
-        });
-        text += mistake.unwrap_or_default();
+        if followed.any(|hop| hop.asking == Some(AskingPlace::InsideTransaction)) {
+            text += " The client sent ASKING after MULTI, but it only takes effect before MULTI.";
+        }
 
         let uncertain = hops.iter().filter(|hop| !hop.is_certain).count() as u64;
         if uncertain > 0 {

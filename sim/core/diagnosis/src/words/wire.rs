@@ -45,7 +45,7 @@ impl Wording<'_> {
                     times(lost.executed)
                 );
             }
-            ConnectionSetting::Readonly => {
+            ConnectionSetting::Readonly { .. } => {
                 return format!(
                     "At {since}, a replica redirected {request} on a connection without READONLY."
                 );

@@ -165,14 +165,11 @@ impl ErrorSurfacedCheck {
         };
 
         let position = if is_first { "The first" } else { "One" };
-        let alike = self.kinds.iter().filter(|other| other.code == kind.code);
         let mut summary = match kind.count {
-            // A program's own messages count these errors too, whoever owns them.
-            _ if is_real && is_shared => format!(
-                "{position} {which}case among {} {noun}s: {}.",
-                grouped(alike.map(|other| other.count).sum::<u64>()),
-                example.description
-            ),
+            // The exchange counts each error by its text, whoever owns it.
+            _ if is_real && (is_shared || kind.code == "ERR") => {
+                format!("{position} {which}{noun}: {}.", example.description)
+            }
             1 => format!("The only {which}{noun}: {}.", example.description),
             count => format!(
                 "{position} of {} {which}{noun}s: {}.",

@@ -22,6 +22,7 @@ use super::wire_log::WireLog;
 use crate::scenario::{Action, ClientGroup, HostSelector, Plan};
 use rebound_client::{self as client, ClientId, ConnSlot, PendingCommandInfo, Workload};
 use rebound_engine::{Duration, Time};
+use rebound_net::HostId;
 use rebound_server::sentinel::SentinelInfo;
 use rebound_server::valkey::{
     Addr, ExternalCommandHandler, ExternalRequestId, HashSlot, Message, NodeId, Reply, Request,
@@ -182,6 +183,11 @@ pub trait RecordedClients: Debug + Send + Sync {
 
     /// Returns the name of a client's command as it was sent, unless it is a transaction.
     fn command_name(&self, _client: ClientId, _command: u32) -> Option<&str> {
+        None
+    }
+
+    /// Returns the end of the connection to `peer` that was dialled last by this time.
+    fn connection_end(&self, _peer: HostId, _dialled_at: Time) -> Option<Time> {
         None
     }
 

@@ -24,20 +24,12 @@ pub const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the pa
 const BACK_OFF: &str = "Wait before each further attempt. If the loop is inside a library, look \
     for its retry options.";
 
-const CATCH_ERROR: &str = "The program exited before it was served again. Catch the error, and \
-    retry: even a well-configured client can pass an error to its caller in a failover. Repeat a \
-    write only if it may run twice.";
-
-const HANDLE_REJECTIONS: &str = "Node.js ended the program for an uncaught error or an unhandled \
-    rejection. Catch the errors of your own calls, and listen for each client's `error` event. If \
-    the call is inside a framework or an adapter, you cannot catch it: log it with \
-    `process.on(\"unhandledRejection\", console.error)` instead.";
+const CATCH_ERROR: &str = "The program exited before it was served again. If one of its calls \
+    raised the error, catch it and retry: even a well-configured client can fail a call in a \
+    failover. Repeat a write only if it may run twice.";
 
 const MAKE_REQUESTS_UNIQUE: &str = "Make each request unique, or report the calls in \
     REBOUND_CALLS, so that a resend differs from the next call.";
-
-const SELECT_ON_CONNECT: &str = "Give the database to the client as an option or in its URL, \
-    instead of sending SELECT yourself. A library repeats only that choice on a new connection.";
 
 const KEEP_JOB: &str = "Keep a popped job until its work is done, and retry that work after an \
     error. To survive a crash of the worker too, take jobs with BLMOVE or XREADGROUP.";
@@ -130,12 +122,8 @@ fn change_code(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
 
     if reason.is_busy_loop() {
         Some(BACK_OFF)
-    } else if has_exited_in_outage && has_uncaught_error_in_node(run) {
-        Some(HANDLE_REJECTIONS)
     } else if has_exited_in_outage || matches!(reason, TrialReason::EndedUnserved(_)) {
         Some(CATCH_ERROR)
-    } else if matches!(reason, TrialReason::ChangedDatabase(_)) {
-        Some(SELECT_ON_CONNECT)
     } else if matches!(reason, TrialReason::DroppedJob(_)) {
         Some(KEEP_JOB)
     } else if reason.cause() == Cause::IdenticalRequests.name() {
@@ -225,11 +213,4 @@ fn lacks_spare_replica(plan: &Plan) -> bool {
 
     let mut nodes = (0..).map(NodeId).zip(&plan.nodes);
     nodes.any(needs_all) && was_last_refused_with(plan, "NOREPLICAS")
-}
-
-/// Node.js ends the report of an uncaught error or an unhandled rejection with its own version.
-fn has_uncaught_error_in_node(run: &TrialRun) -> bool {
-    run.executions()
-        .flat_map(|execution| execution.dependencies.printed.iter())
-        .any(|line| line.text.starts_with("Node.js v"))
 }

@@ -28,6 +28,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use rebound_diagnosis::exchange::{ExchangeFocus, WireExchange};
 use rebound_engine::{CompactSort, Time};
 use rebound_sim::results::{Cause, CheckId, Finding, MODEL, Owner, RunReport, Verdict};
 use rebound_sim::scenario::programs::ProgramReport;
@@ -99,6 +100,7 @@ pub enum TestError {
         program: Box<ProgramReport>,
         /// The remedy, if the traffic shows one.
         remedy: Option<&'static str>,
+        has_traffic: bool,
     },
     #[error(
         "{name} cannot be tested, because it does too much even without faults. {why} Let it pause \
@@ -197,6 +199,11 @@ impl TestOptions {
                 finding: Box::new(finding.clone()),
                 program: Box::new(program),
                 remedy: was_last_refused_with(&case.plan, "NOAUTH").then_some(AUTHENTICATE),
+                has_traffic: WireExchange::of_real_client(
+                    &case.plan,
+                    ExchangeFocus::at(Time::ZERO),
+                )
+                .is_some(),
             });
         }
         if self.limits.failed_calls.is_some() && report.calls.is_none() {

@@ -299,8 +299,8 @@ pub struct TestDiagnosis {
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
     /// The name of the check, `stopped-early`, `unfinished`, `paused`, `no-failover`, `outage`,
-    /// `new-errors`, `busy-loop`, `dropped-job`, `changed-database`, `old-data-lost`, or the option of
-    /// a limit.
+    /// `new-errors`, `busy-loop`, `dropped-job`, `changed-database`, `redirected-reads`,
+    /// `old-data-lost`, or the option of a limit.
     pub check: String,
     /// The cause of a check's finding.
     #[serde(default, skip_serializing_if = "String::is_empty")]

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use rebound_sim::results::Harm;
 use rebound_trial::figures::FailoverFigures;
+use rebound_trial::judge::TrialResult;
 use rebound_trial::output::NewMessage;
 
 use super::opened_files::OpenedFiles;
@@ -19,6 +20,16 @@ fn add_new(known: &mut Vec<TestFinding>, more: &[TestFinding]) {
         if !known.iter().any(|other| other.is_like(finding)) {
             known.push(finding.clone());
         }
+    }
+}
+
+/// Returns the result that these findings give a run or a row.
+fn gravity(failures: &[TestFinding], doubts: &[TestFinding], harms: &[TestFinding]) -> TrialResult {
+    match (failures, doubts, harms) {
+        ([_, ..], _, _) => TrialResult::Failed,
+        ([], [_, ..], _) => TrialResult::Inconclusive,
+        ([], [], [_, ..]) => TrialResult::Harm,
+        ([], [], []) => TrialResult::Ok,
     }
 }
 
@@ -41,11 +52,18 @@ impl FailoverResult {
             self.execution.clone_from(&trial.execution);
         }
 
-        // It also keeps the most serious output of any run that met the program.
+        // It also keeps the most serious output of the runs that decide its result, if they met the
+        // program.
+        let so_far = gravity(&self.failures, &self.doubts, &self.harms);
+        let own = gravity(&trial.failures, &trial.doubts, &trial.harms);
+        if own > so_far {
+            self.new_output.clear();
+        }
         let seriousness =
             |output: &[NewMessage]| output.first().map(|first| (first.harm, first.kind));
         let has_met_program = trial.not_judged.is_none() || !trial.failures.is_empty();
         if has_met_program
+            && own >= so_far
             && trial.figures.is_some()
             && seriousness(&trial.new_output) > seriousness(&self.new_output)
         {

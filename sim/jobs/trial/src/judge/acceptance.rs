@@ -37,9 +37,12 @@ impl ReasonKind {
             | Self::ChangedDatabase
             | Self::Limit(_) => is_test,
             Self::NoRecovery => !is_test,
-            Self::Missed | Self::NoFailover | Self::Outage | Self::BusyLoop | Self::Library => {
-                false
-            }
+            Self::Missed
+            | Self::NoFailover
+            | Self::Outage
+            | Self::BusyLoop
+            | Self::RedirectedReads
+            | Self::Library => false,
         }
     }
 

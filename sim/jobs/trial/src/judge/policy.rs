@@ -131,7 +131,7 @@ impl TrialPolicy {
 
             // A correct client can meet these too, if the nodes disagree or its attempts run out.
             Bounced { .. } | IgnoredRedirects { .. } | DialStorm(_) => Harm,
-            EndedUnserved(_) | BusyLoop(_) => Harm,
+            EndedUnserved(_) | BusyLoop(_) | RedirectedReads { .. } => Harm,
 
             // A program may prefer a failed call to a slow one.
             GaveUpInStall(_) => Harm,

@@ -56,6 +56,8 @@ pub enum TrialReason {
         count: u64,
         example: Option<FindingFact>,
     },
+    /// A replica kept redirecting the reads of a connection without `READONLY`.
+    RedirectedReads { request: String, count: u64 },
     /// The client neither followed these redirects nor sent their requests elsewhere.
     IgnoredRedirects {
         count: u64,
@@ -177,6 +179,7 @@ pub enum ReasonKind {
     BusyLoop,
     DroppedJob,
     ChangedDatabase,
+    RedirectedReads,
     OldDataLost,
     NoRecovery,
     /// The result of a drill depends on a library that no input names.
@@ -216,6 +219,7 @@ impl ReasonKind {
                 Self::BusyLoop,
                 Self::DroppedJob,
                 Self::ChangedDatabase,
+                Self::RedirectedReads,
                 Self::OldDataLost,
                 Self::NoRecovery,
                 Self::Library,
@@ -252,6 +256,7 @@ impl ReasonKind {
             | Self::BusyLoop
             | Self::DroppedJob
             | Self::ChangedDatabase
+            | Self::RedirectedReads
             | Self::Library => false,
         }
     }
@@ -285,6 +290,7 @@ impl TrialReason {
             Self::BusyLoop(_) => ReasonKind::BusyLoop,
             Self::DroppedJob(_) => ReasonKind::DroppedJob,
             Self::ChangedDatabase(_) => ReasonKind::ChangedDatabase,
+            Self::RedirectedReads { .. } => ReasonKind::RedirectedReads,
             Self::EndedUnserved(_) => ReasonKind::Outage,
             Self::Limit(limit) => ReasonKind::Limit(limit.kind),
             Self::TestFailed(_) | Self::Session(Failure { .. } | StillRunning { .. }) => {
@@ -339,6 +345,7 @@ impl TrialReason {
         if let Self::WorkStopped { request, .. }
         | Self::WorkPaused { request, .. }
         | Self::ChangedDatabase(DatabaseChange { request, .. })
+        | Self::RedirectedReads { request, .. }
         | Self::IgnoredRedirects { request, .. } = self
         {
             return Some(request);

@@ -12,7 +12,7 @@ use crate::rhythm::RequestSilence;
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
 
 /// The rules. Their order decides no result, but reports explain the first reason first.
-pub(super) const ALL: [TrialRule; 22] = [
+pub(super) const ALL: [TrialRule; 23] = [
     slow_recovery,
     unshown_recovery,
     findings,
@@ -22,6 +22,7 @@ pub(super) const ALL: [TrialRule; 22] = [
     dropped_job,
     bounces,
     ignored_redirects,
+    redirected_reads,
     dial_storm,
     tight_timeout,
     unserved_test,
@@ -197,6 +198,15 @@ fn ignored_redirects(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
     }]
 }
 
+/// A read that follows its redirect succeeds, but takes two round trips and loads the primary.
+fn redirected_reads(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let churn = facts.churn.as_ref();
+    match churn.and_then(|churn| churn.redirected_reads.clone()) {
+        Some((request, count)) => vec![TrialReason::RedirectedReads { request, count }],
+        None => Vec::new(),
+    }
+}
+
 /// A storm below the limit of `connection-storm` still loads the servers while they recover.
 fn dial_storm(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
     let mut findings = facts.findings.iter();
@@ -310,11 +320,9 @@ fn unknown_outage(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason> 
     }
 
     if !facts.may_end_early() {
-        // Work that has stopped has an outage to the end.
-        if matches!(
-            facts.reported_figures().outage(),
-            OutageLength::AtLeastNs(_)
-        ) {
+        // Work that has stopped has an outage to the end, and a changed database is its own reason.
+        let outage = facts.reported_figures().outage();
+        if matches!(outage, OutageLength::AtLeastNs(_)) && !facts.waits_in_other_database() {
             reasons.push(TrialReason::Unknown(UnknownFigure::Outage));
         }
         if facts.may_hide(HiddenOutage::SubscribedAtDeadHost) {

@@ -62,6 +62,10 @@ impl TrialReason {
                 "The client did not follow {}: {request} got \"{redirect}\", and no resend was recognized.",
                 words::count(*count, "redirect")
             ),
+            Self::RedirectedReads { count, .. } => format!(
+                "A replica redirected {} of one connection to its primary.",
+                words::count(*count, "read")
+            ),
             Self::DialStorm(dials) => format!(
                 "The program made {} in one second of the outage, far more than its work needs.",
                 words::count(*dials, "connection attempt")
@@ -131,6 +135,10 @@ impl TrialReason {
             Self::ChangedDatabase(_) => Some("changes its database".into()),
             Self::Bounced { .. } => Some("commands bounce".into()),
             Self::IgnoredRedirects { .. } => Some("does not follow a redirect".into()),
+            Self::RedirectedReads { count, .. } => Some(format!(
+                "a replica redirects {} without READONLY",
+                words::count(*count, "read")
+            )),
             Self::DialStorm(_) => Some("connection storm".into()),
             Self::BusyLoop(_) => Some("retries without a pause".into()),
             Self::DroppedJob(_) => Some("leaves a popped job unfinished".into()),

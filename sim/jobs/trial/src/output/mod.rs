@@ -27,7 +27,7 @@ pub use assertion::{has_assertion_grown, is_same_assertion};
 use course::FailoverCourse;
 pub(crate) use course::recovered_at;
 pub use message::MessageKind;
-use message::{LoggedMessage, names_server};
+use message::{LoggedMessage, fixed_words, names_server};
 use ordinary::MAX_COMPARED;
 pub use ordinary::OrdinaryOutput;
 
@@ -57,6 +57,15 @@ pub struct NewMessage {
     /// The reason why it is harm, if it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub harm: Option<MessageHarm>,
+}
+
+impl NewMessage {
+    /// Returns whether a reader could take two messages for one, because they begin alike.
+    pub fn begins_like(&self, other: &NewMessage) -> bool {
+        const WORDS: usize = 4;
+        let [own, other] = [self, other].map(|message| fixed_words(&message.text).take(WORDS));
+        own.eq(other)
+    }
 }
 
 /// The reason why a message is harm. A later one is more serious.

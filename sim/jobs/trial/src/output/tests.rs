@@ -203,6 +203,20 @@ fn the_new_part_of_a_message_leaves_out_the_loggers_fields() {
 }
 
 #[test]
+fn two_endings_of_one_error_begin_alike() {
+    let mut lines = printed("set # failed: too many redirects: closed", 3..9);
+    lines.extend(printed(
+        "set # failed: too many redirects: moved to b",
+        9..12,
+    ));
+    lines.extend(printed("set # failed: too late", 12..14));
+
+    let messages = new_messages(&[], &lines, CRASH);
+    assert!(messages[0].begins_like(&messages[1]));
+    assert!(!messages[0].begins_like(&messages[2]));
+}
+
+#[test]
 fn the_last_of_merged_messages_is_kept_whole() {
     let error = |name| format!("{name} failed: the connection to the database is closed");
     let mut lines = printed(&error("janitor"), 3..8);

@@ -18,7 +18,8 @@ pub(super) fn without_colours(line: &str) -> String {
 /// error's fields and a closing note. A report quotes the error itself.
 pub(super) fn is_quotable(line: &str) -> bool {
     const TRAILERS: &str = " |\t|}|Node.js v|note: |stack backtrace:|stack traceback:|Stack trace:|\
-        goroutine |created by |exit status |[signal |Aborted|npm error|make: ***";
+        goroutine |created by |exit status |[signal |Aborted|npm error|make: ***|\
+        Require stack:|- /";
     // Go and PHP do not indent their frames.
     let is_call = line.split_once('(').is_some_and(|(name, arguments)| {
         (name.contains('.') || name == "panic")

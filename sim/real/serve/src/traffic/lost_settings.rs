@@ -59,6 +59,7 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> Vec<LostSetting> {
                     setting,
                     since: alike[index].begun,
                     executed: executed.count() as u64,
+                    is_blocking: alike[index].kind.is_blocking_pop(),
                     error_code: error.and_then(|error| Some(error.split(' ').next()?.to_owned())),
                 });
             }
@@ -94,14 +95,21 @@ fn find_missing_readonly(plan: &Plan, all: &ClientCommands) -> Option<LostSettin
     };
 
     let mut connections = BTreeSet::new();
-    let mut reads = facts.attempts.iter().filter(lacks_readonly);
-    let attempt = reads.find(|attempt| !connections.insert(attempt.connection))?;
+    let reads = facts.attempts.iter().filter(lacks_readonly);
+    let attempt = reads
+        .clone()
+        .find(|attempt| !connections.insert(attempt.connection))?;
+    let mut alike = reads.filter(|other| other.connection == attempt.connection);
     Some(LostSetting {
         client: all.client_id(all.owner_of(attempt)),
         request: facts.describe(attempt).pattern(),
-        setting: ConnectionSetting::Readonly,
+        setting: ConnectionSetting::Readonly {
+            redirects: alike.clone().count() as u64,
+            last_at: alike.next_back()?.begun,
+        },
         since: attempt.begun,
         executed: 0,
+        is_blocking: false,
         error_code: None,
     })
 }
@@ -122,7 +130,7 @@ fn lacks(settings: &ConnectionSettings, setting: &ConnectionSetting) -> bool {
         ConnectionSetting::User(_) => settings.user.is_none(),
         ConnectionSetting::Resp3 => settings.protocol == RespVersion::Resp2,
         ConnectionSetting::RedirectCapability => !settings.accepts_redirects,
-        ConnectionSetting::Readonly => !settings.is_readonly,
+        ConnectionSetting::Readonly { .. } => !settings.is_readonly,
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::Time;
+use rebound_net::HostId;
 use rebound_sim::client::ClientId;
 use rebound_sim::observed::{Attribution, ObservedRun, UnjudgedRun};
 use rebound_sim::results::Owner;
@@ -229,6 +230,23 @@ impl RecordedClients for JudgedRecording {
             return None;
         }
         self.request(attempt.request)?.split(' ').next()
+    }
+
+    fn connection_end(&self, peer: HostId, dialled_at: Time) -> Option<Time> {
+        let plan = &self.config.plan;
+        let facts = &self.commands.facts;
+        let connections = &facts.connections;
+        let count = connections.partition_point(|connection| connection.opened_at <= dialled_at);
+
+        let mut to_peer = connections[..count].iter().rev().filter(|connection| {
+            let sentinel = plan.sentinel_listening(connection.address);
+            sentinel.is_some_and(|id| plan.sentinel_host(id) == peer)
+                || connection.node.is_some_and(|id| plan.node_host(id) == peer)
+        });
+        let last = to_peer.next()?;
+        let simultaneous = to_peer.take_while(|other| other.opened_at == last.opened_at);
+        let ends = simultaneous.chain([last]).map(|one| facts.end_of(one));
+        ends.max()
     }
 
     fn topology_queries(&self, client: ClientId) -> Vec<Time> {

@@ -32,7 +32,11 @@ pub enum ConnectionSetting {
     /// `CLIENT CAPA redirect`.
     RedirectCapability,
     /// `READONLY`, which `READWRITE` also ends.
-    Readonly,
+    Readonly {
+        /// The reads that a replica redirected on the connection without it.
+        redirects: u64,
+        last_at: Time,
+    },
 }
 
 /// A setting under which a kind of request ran before a reconnect, and not after it.
@@ -46,6 +50,8 @@ pub struct LostSetting {
     pub since: Time,
     /// The requests without it that a server executed.
     pub executed: u64,
+    /// True if the requests wait for an element.
+    pub is_blocking: bool,
     /// The code of the first error that such a request got.
     pub error_code: Option<String>,
 }

@@ -146,6 +146,7 @@ fn change_database(facts: &mut TrialFacts) {
             request: "SET k".into(),
             database: 0,
             since: Time(1),
+            is_blocking: false,
             why: "SET k ran in another database.".into(),
         }];
 }
@@ -193,6 +194,7 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("an ignored redirect", |facts| end_at_redirect(facts, true), [Harm; 4]),
     ("a redirect to a dead node", |facts| end_at_redirect(facts, false), [Ok; 4]),
     ("a changed database", change_database, [Failed, Harm, Failed, Harm]),
+    ("reads without READONLY", |facts| facts.churn.get_or_insert_default().redirected_reads = Some(("GET k".into(), 9)), [Harm; 4]),
     ("a connection storm", |facts| facts.churn.get_or_insert_default().storm = Some(600), [Harm; 4]),
     ("a loop that ends by itself", spin, [Harm; 4]),
     ("a loop that has ended the run", spin_without_end, [Failed, Harm, Failed, Harm]),
