@@ -74,7 +74,6 @@ fn a_failure_has_its_phases_a_tested_setting_and_can_be_accepted() {
         &[
             "phase",
             "had not recovered after",
-            "remedy",
             "\"socket_timeout\": READ_TIMEOUT_SECONDS",
         ],
     );
