@@ -2,6 +2,7 @@
 
 use super::Style;
 
+/// The format in which a document is read.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub enum ReportMedium {
     Terminal,
@@ -9,6 +10,7 @@ pub enum ReportMedium {
     Page,
 }
 
+/// A medium, with the output options that shape a document.
 #[derive(Copy, Clone)]
 pub struct ReportView {
     pub medium: ReportMedium,

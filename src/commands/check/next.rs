@@ -63,8 +63,8 @@ pub fn keep_advice(
     let keep_all = check_command(scenarios, names_folder.then_some(folder)) + " --keep";
 
     // A plain `--keep` records every seed. With real software it also adds newly flagged ones.
-    let can_keep_all = (changes.iter().flatten())
-        .all(|change| change.is_safe_to_keep() && !change.has_real_software);
+    let is_plain = |change: &KeptSeedChange| change.is_safe_to_keep() && !change.has_real_software;
+    let can_keep_all = changes.iter().flatten().all(is_plain);
 
     let advise = |change: KeptSeedChange| {
         let command = if can_keep_all {

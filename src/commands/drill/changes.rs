@@ -211,11 +211,9 @@ pub fn document(report: &InitReport) -> Document {
         changes += section
             .runbook
             .map(|runbook| paragraph(&runbook.purpose).not_in_terminal());
-        changes += section
-            .row_facts()
-            .iter()
-            .map(RowFact::document)
-            .collect::<Document>();
+        for fact in section.row_facts() {
+            changes += fact.document();
+        }
         changes += section.diff_command().map(|command| gap() + lines(command));
     }
     changes + recipe::sections(recipe_excerpts(&report.advice))
@@ -231,12 +229,9 @@ pub fn details_for(drill: &str, report: &InitReport) -> Vec<(&'static str, Strin
     let mut details = Vec::new();
     for section in StepsSection::all(report) {
         details.push(("change", section.heading()));
-        details.extend(
-            section
-                .row_facts()
-                .into_iter()
-                .map(|fact| (fact.label, fact.text)),
-        );
+        for fact in section.row_facts() {
+            details.push((fact.label, fact.text));
+        }
         if let Some(command) = section.diff_command() {
             details.extend(command.lines().map(|line| ("diff", line.to_owned())));
         }

@@ -59,16 +59,12 @@ pub(super) fn legend(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) -> 
     if prepared.plan.sentinel.is_some() {
         inputs.extend(deployment.missing_source("down-after-milliseconds"));
     }
+    let ranges = &prepared.notes.ranges;
     for (subject, option) in [
         (AssumedSubject::Replicas, "--replicas"),
         (AssumedSubject::Version, "--from"),
     ] {
-        if prepared
-            .notes
-            .ranges
-            .iter()
-            .any(|range| range.subject == subject)
-        {
+        if ranges.iter().any(|range| range.subject == subject) {
             inputs.push(option);
         }
     }

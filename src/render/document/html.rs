@@ -27,6 +27,7 @@ impl Document {
     }
 }
 
+/// The state that gives each heading of a page a unique ID.
 struct HtmlWriter {
     ids: BTreeSet<String>,
     /// The ID of the current section. It begins those of its subsections, which keeps them stable
@@ -37,8 +38,8 @@ struct HtmlWriter {
 impl HtmlWriter {
     fn document(&mut self, document: &Document) -> Markup {
         let blocks = document.flattened();
-        let is_same_kind = |one: &&Block, next: &&Block| {
-            std::mem::discriminant(*one) == std::mem::discriminant(*next)
+        let is_same_kind = |block: &&Block, next: &&Block| {
+            std::mem::discriminant(*block) == std::mem::discriminant(*next)
         };
         html! {
             @for alike in blocks.chunk_by(is_same_kind) {

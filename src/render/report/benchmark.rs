@@ -63,7 +63,8 @@ fn charts_and_table(
     comparison: &BuildComparison,
     table: &TrialTable,
 ) -> Document {
-    let changed: Document = (comparison.cases.iter().zip(&table.rows))
+    let rows = comparison.cases.iter().zip(&table.rows);
+    let changed: Document = rows
         .filter(|(row, _)| words::is_notable(row))
         .sorted_by_key(|(row, shown)| {
             let size = row.result.mean_outage.map(|mean| mean.change_ns.abs());

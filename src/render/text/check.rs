@@ -17,7 +17,7 @@ const COLUMN: usize = 9;
 
 /// Returns whether an item is a seed whose run has tested nothing.
 pub fn is_untested(item: &ScenarioTestResult) -> bool {
-    (item.kind, item.outcome) == (ScenarioTestKind::Regression, CheckOutcome::NotJudged)
+    item.kind == ScenarioTestKind::Regression && item.outcome == CheckOutcome::NotJudged
 }
 
 /// Returns whether an item is a seed that passes because its findings were recorded.
@@ -29,8 +29,10 @@ pub fn is_still_flagged(item: &ScenarioTestResult) -> bool {
 
 /// Returns whether a retest has a seed that has lost a finding even as it was kept.
 pub fn has_outdated_seed(report: &CheckReport, advice: &[Option<KeepAdvice>]) -> bool {
-    report.retested.iter().zip(advice).any(|(seed, advice)| {
-        (advice.as_ref()).is_some_and(|advice| !advice.outdated_findings(seed).is_empty())
+    let mut seeds = report.retested.iter().zip(advice);
+    seeds.any(|(seed, advice)| {
+        let advice = advice.as_ref();
+        advice.is_some_and(|advice| !advice.outdated_findings(seed).is_empty())
     })
 }
 
@@ -68,7 +70,10 @@ pub fn document(
     passed: bool,
 ) -> Document {
     let is_retest = !report.retested.is_empty();
-    let mut document = Document::from((!is_retest).then(|| caveats(view, report)));
+    let mut document = Document::default();
+    if !is_retest {
+        document += caveats(view, report);
+    }
 
     for (index, (result, advice)) in report.items.iter().zip(advice).enumerate() {
         let has_remarks = advice.as_ref().is_some_and(KeepAdvice::has_remarks);

@@ -40,11 +40,8 @@ pub fn lines(exchange: &WireExchange, columns: usize) -> Vec<String> {
     if exchange.omitted > 0 {
         text += &format!(" Not shown: {}.", count(exchange.omitted, "other event"));
     }
-    lines.extend(
-        wrap_to(&escape(&text), "", columns)
-            .lines()
-            .map(str::to_owned),
-    );
+    let wrapped = wrap_to(&escape(&text), "", columns);
+    lines.extend(wrapped.lines().map(str::to_owned));
     lines
 }
 
@@ -84,14 +81,14 @@ fn pieces(entry: &WireEntry) -> Vec<String> {
 
 fn request_pieces(server: &str, requests: &[WireRequest], unquoted: u64) -> Vec<String> {
     // No text has a line break, so one can mark the places for a break.
-    let sent = requests.iter().map(|one| &one.request).join(",\n");
-    let replies = requests.iter().map(|one| one.reply.as_deref());
-    let mut replies = (replies.dedup_by(|one, next| one.is_none() && next.is_none()))
-        .map(|reply| reply.unwrap_or("no reply"));
+    let sent = requests.iter().map(|request| &request.request).join(",\n");
+    let replies = requests.iter().map(|request| request.reply.as_deref());
+    let replies = replies.dedup_by(|reply, next| reply.is_none() && next.is_none());
+    let mut replies = replies.map(|reply| reply.unwrap_or("no reply"));
     let text = format!("to {server}: {sent}\n→ {}", replies.join(",\n"));
     let mut pieces = text.lines().map(str::to_owned).collect_vec();
 
-    if let Some(longest) = requests.iter().max_by_key(|one| one.waited_ns)
+    if let Some(longest) = requests.iter().max_by_key(|request| request.waited_ns)
         && longest.waited_ns >= NOTABLE_WAIT.0
     {
         let word = if longest.reply.is_some() {

@@ -72,8 +72,8 @@ pub fn brief_forms(view: ReportView, recipe: &RecipeExcerpt) -> Vec<String> {
             .map(|line| format!("      {line}\n"))
             .collect()
     };
-    let priced =
-        (recipe.options.iter()).map(|option| wrap(&describe_price(option), "  ") + &code(option));
+    let options = recipe.options.iter();
+    let priced = options.map(|option| wrap(&describe_price(option), "  ") + &code(option));
 
     let warning = format!("\n{title} (each has a price: read --verbose before you set them)\n");
     vec![

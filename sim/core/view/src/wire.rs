@@ -109,8 +109,9 @@ impl Sink for ModelledWireRecorder<'_> {
         };
         let connection = self.connections.entry(sent.conn).or_default();
         let server = names.host(sent.to);
-        let index = (self.log).push_request(sent.at, server, connection.number, logged);
-        let place = self.log.entries[index].requests().len() - 1;
+        let log = &mut self.log;
+        let index = log.push_request(sent.at, server, connection.number, logged);
+        let place = log.entries[index].requests().len() - 1;
         connection.unanswered.push((request.tag, index, place));
     }
 
@@ -130,23 +131,15 @@ impl Sink for ModelledWireRecorder<'_> {
                 self.dials += 1;
             }
             TcpEvent::Connected { conn, from, to } if from == own => {
-                self.push(
-                    at,
-                    to,
-                    Some(conn),
-                    ConnectionEvent::Dial(DialOutcome::Connected),
-                );
+                let dial = ConnectionEvent::Dial(DialOutcome::Connected);
+                self.push(at, to, Some(conn), dial);
             }
             TcpEvent::ConnectFailed { from, to, why } if from == own => {
                 self.push(at, to, None, ConnectionEvent::Dial(why.into()));
             }
             TcpEvent::Closed { conn, from, to, .. } if to == own => {
-                self.push(
-                    at,
-                    from,
-                    Some(conn),
-                    ConnectionEvent::Close(ClosingEnd::Server),
-                );
+                let close = ConnectionEvent::Close(ClosingEnd::Server);
+                self.push(at, from, Some(conn), close);
             }
             TcpEvent::Delivered {
                 conn, to, message, ..

@@ -227,13 +227,14 @@ pub(crate) fn describe_failed_hand_over(drill: FailoverKind, run: &TrialRun) -> 
     }
 
     let successor = *run.events.promotions.last()?;
-    (run.role_at(successor, Time::NEVER)? == Role::Replica).then(|| {
-        format!(
-            "The primary did not move: {} was promoted, but became a replica again. Sentinel \
-             aborts a failover that outlasts its failover-timeout.",
-            run.plan.nodes[usize::from(successor.0)].name
-        )
-    })
+    if run.role_at(successor, Time::NEVER)? != Role::Replica {
+        return None;
+    }
+    Some(format!(
+        "The primary did not move: {} was promoted, but became a replica again. Sentinel \
+         aborts a failover that outlasts its failover-timeout.",
+        run.plan.nodes[usize::from(successor.0)].name
+    ))
 }
 
 fn repeated_failovers(drill: FailoverKind, run: &TrialRun) -> Option<usize> {

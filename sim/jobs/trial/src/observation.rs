@@ -177,16 +177,16 @@ impl TrialRun {
     /// gives the servers their running settings.
     pub fn began_at(&self) -> Time {
         let written = &self.plan.document.timeline;
+        let is_setup = |index: usize| {
+            let step = written.get(index);
+            step.is_some_and(StepSpec::sets_running_values)
+        };
         let due = self
             .events
             .step_times
             .iter()
             .filter(|(index, _)| !stops_sentinel(&self.plan.timeline[**index]))
-            .filter(|(index, _)| {
-                !written
-                    .get(**index)
-                    .is_some_and(StepSpec::sets_running_values)
-            });
+            .filter(|(index, _)| !is_setup(**index));
         due.map(|(_, at)| *at).min().unwrap_or_default()
     }
 

@@ -60,12 +60,9 @@ impl HarmTableLayout {
                 .collect_vec()
         };
         let mut rows = vec![columns.iter().map(head).collect_vec()];
-        rows.extend(
-            table
-                .rows
-                .iter()
-                .map(|row| row[1..].iter().map(cell).collect_vec()),
-        );
+        for row in &table.rows {
+            rows.push(row[1..].iter().map(cell).collect_vec());
+        }
 
         let column_width = |index: usize| {
             let lines = rows.iter().flat_map(|row| &row[index]);

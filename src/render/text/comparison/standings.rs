@@ -20,6 +20,7 @@ pub struct Standings {
     pub cases: Vec<CaseStandings>,
 }
 
+/// The unbeaten rows of one case.
 pub struct CaseStandings {
     /// Empty if there is only one case.
     pub name: String,
@@ -47,12 +48,13 @@ impl Standings {
             });
         }
 
-        let cases = rows.chunk_by(|one, other| one.standing.case == other.standing.case);
-        let cases = cases.map(|rows| CaseStandings {
-            name: rows[0].standing.case.clone(),
-            unbeaten: (rows.iter().filter(|row| row.is_unbeaten()))
-                .map(RankedRow::describe)
-                .collect(),
+        let cases = rows.chunk_by(|row, next| row.standing.case == next.standing.case);
+        let cases = cases.map(|rows| {
+            let unbeaten = rows.iter().filter(|row| row.is_unbeaten());
+            CaseStandings {
+                name: rows[0].standing.case.clone(),
+                unbeaten: unbeaten.map(RankedRow::describe).collect(),
+            }
         });
         let mut cases: Vec<CaseStandings> = cases.collect();
         let is_grid = cases.len() > 1;

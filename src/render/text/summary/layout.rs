@@ -118,14 +118,11 @@ impl OneScreenReport {
 
     /// Returns all parts if `view` is verbose, and otherwise those that fit on one screen.
     pub fn render(self, view: ReportView) -> Document {
-        self.fit(
-            if view.is_verbose {
-                usize::MAX
-            } else {
-                MAX_LINES
-            },
-            COLUMNS,
-        )
+        if view.is_verbose {
+            self.whole()
+        } else {
+            self.fit(MAX_LINES, COLUMNS)
+        }
     }
 
     /// Returns the longest form of every part.

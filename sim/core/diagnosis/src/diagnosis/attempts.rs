@@ -248,13 +248,10 @@ fn find_silence(failed: &[FailedAttempt], end: Time) -> Option<Range<Time>> {
 impl<'a> AttemptScan<'a> {
     fn add(&mut self, attempt: FailedAttempt, kind: Option<ReadOrWrite>) {
         if attempt.at >= self.since {
-            let kind = kind.map(|kind| {
-                if self.only_reads {
-                    ReadOrWrite::Read
-                } else {
-                    kind
-                }
-            });
+            let kind = match kind {
+                Some(_) if self.only_reads => Some(ReadOrWrite::Read),
+                other => other,
+            };
             let alike = self.found.occurrences.entry(attempt.failure.clone());
             alike.or_default().push((attempt.at, kind));
             self.found.failed.push(attempt);

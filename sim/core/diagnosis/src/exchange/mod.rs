@@ -168,8 +168,9 @@ fn find_recovery(plan: &Plan, episode: &Episode<'_>) -> Option<ServerRecovery> {
     let server = plan.node_name(node);
     let contact = log.entries.iter().find(|entry| {
         // An unanswered dial may have gone to an address that the node has left.
+        let mut requests = entry.requests().iter();
         let is_answered = entry.event == ConnectionEvent::Dial(DialOutcome::Connected)
-            || entry.requests().iter().any(|one| one.reply.is_some());
+            || requests.any(|request| request.reply.is_some());
         is_answered && entry.at_ns >= at.0 && entry.server == server
     });
     Some(ServerRecovery {

@@ -286,7 +286,8 @@ fn describe(state: &CheckState, error: &SurfacedError, node: Option<NodeId>) -> 
     let what = match (&error.message, error.outcome) {
         (Some(message), _) => return format!("the caller got \"{message}\""),
         (None, Some(CommandOutcome::Error(kind))) => {
-            let recorded = (plan.visit.as_ref()).and_then(|all| all.command_error(client, number));
+            let clients = plan.visit.as_ref();
+            let recorded = clients.and_then(|all| all.command_error(client, number));
             let of_server = state.service.error_texts.get(Reply::Error(kind));
             let reply = recorded.or(of_server.map(|text| &text[1..]));
             &format!("\"{}\"", reply.unwrap_or(&kind.text()[1..]))

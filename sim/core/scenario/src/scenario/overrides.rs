@@ -669,7 +669,7 @@ impl Plan {
         let mut document = Value::clone(&self.written);
         // A printed command can remove hundreds of steps, so those go in one edit.
         let removes_step = |change: &ScenarioOverride| change.removed_step().is_some();
-        for group in overrides.chunk_by(|one, next| removes_step(one) && removes_step(next)) {
+        for group in overrides.chunk_by(|last, next| removes_step(last) && removes_step(next)) {
             let applied = match group {
                 [change] => change.apply(&mut document),
                 removals => {

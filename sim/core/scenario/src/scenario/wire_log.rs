@@ -230,11 +230,12 @@ impl LatestRequests {
         let is_setup = |request: &WireRequest| {
             !request.has_key && !request.is("multi") && !request.is("asking")
         };
+        let is_other_setup =
+            |request: &WireRequest| is_setup(request) && request.request != next.request;
         let is_handshake = self.is_first
             && at <= self.sent_at + HANDSHAKE_GAP
             && is_setup(next)
-            && (requests.iter())
-                .all(|request| is_setup(request) && request.request != next.request);
+            && requests.iter().all(is_other_setup);
         is_in_transaction || is_handshake
     }
 }

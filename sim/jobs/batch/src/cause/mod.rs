@@ -15,13 +15,11 @@ mod losses;
 mod report;
 mod variations;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rebound_engine::{ChoiceValue, RandomChoiceName, RecordedChoice, Schedule, Time};
 use rebound_sim::results::{CheckId, Finding, FindingIdentity, Recurrence, RunReport};
 use rebound_sim::scenario::shell_path;
-use rebound_sim::trace::{Record, Sink};
 use rebound_trial::paired::evidence_gaps;
 use rebound_view::{StoryLine, describe_choice};
 
@@ -36,7 +34,7 @@ pub use crate::delay_search::{
     NeededDelay, RequestRace,
 };
 use crate::error::Error;
-use crate::explain::steps::remove_each_step;
+use crate::explain::steps::{StepTimes, remove_each_step};
 use crate::observer::ProgressListener;
 use crate::pool::available_threads;
 use crate::run_spec::RunSpec;
@@ -153,18 +151,6 @@ fn analyse_delays(
         delays: Some(found.ablation),
         ..RootCauseReport::new(&found.original, &found.finding)
     })
-}
-
-/// The time at which each timeline step first ran, by its index.
-#[derive(Default)]
-struct StepTimes(BTreeMap<usize, Time>);
-
-impl Sink for StepTimes {
-    fn record(&mut self, _: &Record) {}
-
-    fn step(&mut self, at: Time, index: usize) {
-        self.0.entry(index).or_insert(at);
-    }
 }
 
 /// Returns the effect of resetting each choice of a given schedule, and the choices that the

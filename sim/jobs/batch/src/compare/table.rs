@@ -263,7 +263,8 @@ impl ComparisonTallies {
             .enumerate()
             .map(|(index, ((column, version), results))| {
                 let is_baseline = index == 0;
-                (column.harms).report(version.name, version, plan, results, is_baseline)
+                let harms = &column.harms;
+                harms.report(version.name, version, plan, results, is_baseline)
             });
         HarmTable {
             rows: rows.collect(),

@@ -34,9 +34,10 @@ pub fn exchange_of(case: &RunSpec, finding: &Finding) -> Result<Option<WireExcha
         return Ok(WireExchange::of_real_client(plan, focus));
     }
 
-    let (CheckId::Bounce, Some(client), Some(command)) =
-        (finding.check, focus.client, focus.command)
-    else {
+    if finding.check != CheckId::Bounce {
+        return Ok(None);
+    }
+    let Some((client, command)) = focus.client.zip(focus.command) else {
         return Ok(None);
     };
     let mut recorder = ModelledWireRecorder::new(plan, client, command);

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use rebound_engine::Time;
 use rebound_sim::results::{Finding, FindingIdentity, Recurrence, RunReport};
 use rebound_sim::scenario::ActionTarget;
-use rebound_sim::trace::NoTrace;
+use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_sim::valkey::NodeId;
 use rebound_trial::paired::evidence_gaps;
 
@@ -151,6 +152,18 @@ fn without(steps: &[usize], removed: &[usize]) -> Vec<usize> {
     let removed: BTreeSet<&usize> = removed.iter().collect();
     let others = steps.iter().copied().filter(|step| !removed.contains(step));
     others.collect()
+}
+
+/// The time at which each timeline step first ran, by its index.
+#[derive(Debug, Default)]
+pub(crate) struct StepTimes(pub BTreeMap<usize, Time>);
+
+impl Sink for StepTimes {
+    fn record(&mut self, _: &Record) {}
+
+    fn step(&mut self, at: Time, index: usize) {
+        self.0.entry(index).or_insert(at);
+    }
 }
 
 /// The run without one timeline step.

@@ -140,10 +140,10 @@ pub fn shrink(
     let mut removals = remove_each_step(case, &report, finding, options.threads)?;
     removals.retain(|removal| removal.without != Recurrence::Same);
     let needed: Vec<usize> = removals.iter().map(|removal| removal.index).collect();
-    let needed_steps = (needed.iter()).map(|index| NeededStep::of(plan, *index, &needed));
+    let needed_step = |index: &usize| NeededStep::of(plan, *index, &needed);
     let mut wanted = ShrinkGoal {
         by_steps: false,
-        needed_steps: needed_steps.collect(),
+        needed_steps: needed.iter().map(needed_step).collect(),
         finding: wanted,
         headline,
         failure,
@@ -224,9 +224,11 @@ fn reduce(search: &mut Shrinker<'_>, case: &RunSpec) -> Result<(), ShrinkInterru
 
 /// Returns the edits that remove steps from `best`, the largest first.
 fn step_edits(goal: &ShrinkGoal, best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
-    let sets = (goal.plan_of(best).into_iter())
-        .flat_map(|plan| StepsToRemove::all(plan, &best.choices, &goal.needed_steps));
-    sets.map(ShrinkEdit::Steps).collect()
+    let Some(plan) = goal.plan_of(best) else {
+        return Vec::new();
+    };
+    let sets = StepsToRemove::all(plan, &best.choices, &goal.needed_steps);
+    sets.into_iter().map(ShrinkEdit::Steps).collect()
 }
 
 /// Tries the largest reductions: only the needed steps, and then a single client, or all clients
@@ -265,7 +267,8 @@ fn shorten_timeline(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruptio
 /// Tries to reduce the number of commands, or to keep a single one without random choices.
 fn fewer_commands(search: &mut Shrinker<'_>) -> Result<bool, ShrinkInterruption> {
     // These edits keep a command's key, so they would only undo what other passes have simplified.
-    let has_only_keys = (search.best.choices.choices.keys()).all(|name| name.what == "key");
+    let mut names = search.best.choices.choices.keys();
+    let has_only_keys = names.all(|name| name.what == "key");
     let ShrinkSizeLimit { events, commands } = search.size_limit();
     if commands <= 1 && has_only_keys {
         return Ok(false);

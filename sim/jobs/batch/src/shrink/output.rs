@@ -74,8 +74,8 @@ fn description(run: &ShrinkCandidate, same: &FindingSignature) -> String {
     let timeline = list(&run.scenario, "timeline");
     let previous = |index: usize| timeline[..index].last().unwrap_or(&Value::Null);
     // A description is part of the scenario, whose hash must not change.
-    let steps = (timeline.iter().enumerate())
-        .map(|(index, step)| step_clause(step, previous(index), str::to_owned));
+    let steps = timeline.iter().enumerate();
+    let steps = steps.map(|(index, step)| step_clause(step, previous(index), str::to_owned));
     let choices = run.choices.choices.iter();
     let choices = choices.map(|(name, answer)| describe_choice(name, *answer));
     let steps = first_sentences(steps, "steps");

@@ -1,14 +1,14 @@
 //! The timeline steps that a finding needs, and the edits that remove the others.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use itertools::Itertools;
 use rebound_engine::{Schedule, Time};
 use rebound_sim::scenario::{ActionKind, ActionTarget, AwaitedState, Plan, StepTiming};
-use rebound_sim::trace::{Record, Sink};
 use rebound_sim::world::ScenarioRunner;
 use serde_json::{Value, json};
+
+use crate::explain::steps::StepTimes;
 
 /// The parts of a needed step that no edit may remove. Its times and arguments can still shrink.
 #[derive(Clone, Debug)]
@@ -54,18 +54,6 @@ fn target_node(plan: &Plan, index: usize) -> Option<&str> {
     Some(plan.node_name(node))
 }
 
-/// The time at which each step became due, by its index.
-#[derive(Debug, Default)]
-struct StepTimes(BTreeMap<usize, Time>);
-
-impl Sink for StepTimes {
-    fn record(&mut self, _: &Record) {}
-
-    fn step(&mut self, at: Time, index: usize) {
-        self.0.insert(index, at);
-    }
-}
-
 /// Steps to remove. A step that may have waited for them runs at its former time instead.
 #[derive(Clone, Debug)]
 pub(super) struct StepsToRemove {
@@ -90,7 +78,8 @@ impl StepsToRemove {
         if steps.len() > 1 && !timings.all(|timing| matches!(timing, StepTiming::At(_))) {
             ScenarioRunner::new(Arc::clone(&plan), plan.version).follow(0, choices, &mut times);
         }
-        (times.0).retain(|index, _| !roles_of(*index).iter().any(|step| step.keeps_trigger));
+        let keeps_trigger = |index| roles_of(index).iter().any(|step| step.keeps_trigger);
+        times.0.retain(|index, _| !keeps_trigger(*index));
         let times = Arc::new(times);
 
         let unneeded = steps.iter().filter(|index| roles_of(**index).is_empty());

@@ -256,11 +256,9 @@ impl RecommendedChange {
                 "effect",
                 format!("{effect} Today it {}.", advice.harm.describe()),
             ));
-            facts.extend(
-                remedy
-                    .describe_without_recipe()
-                    .map(|text| ("effect", text)),
-            );
+            if let Some(text) = remedy.describe_without_recipe() {
+                facts.push(("effect", text));
+            }
         }
 
         // Every use of a change has the costs of its first one.

@@ -168,14 +168,6 @@ fn note_limits(preset: &ClientLibraryPreset, notes: &mut ImportNotes) {
     // Only go-redis has this breaker, and it sizes its pool by the application's processors.
     if let Some(breaker) = preset.policy().dial_breaker {
         notes.assume(format!(
-            "The application has two processors, so {} stops dialling a node after {} failures. \
-             More can shorten an outage (--set dial_breaker.failures=POOL_SIZE).",
-            preset.name, breaker.failures
-        ));
-    }
-
-    if let Some(breaker) = preset.policy().dial_breaker {
-        notes.assume(format!(
             "The pool of {} has {} connections, its default for two processors (--set \
              dial_breaker.failures=N).",
             preset.name, breaker.failures

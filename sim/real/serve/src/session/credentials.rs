@@ -26,8 +26,10 @@ impl SentPasswords<'_> {
                 let secret = String::from_utf8_lossy(secret);
                 let written = match sign {
                     b"#" | b"!" => sha256(&self.placeholder(secret.into_owned())),
-                    _ => (self.plan.written_password(&secret))
-                        .unwrap_or_else(|| self.placeholder(sha256(&secret))),
+                    _ => match self.plan.written_password(&secret) {
+                        Some(written) => written,
+                        None => self.placeholder(sha256(&secret)),
+                    },
                 };
                 Arg::new([sign, written.as_bytes()].concat())
             }

@@ -245,8 +245,8 @@ impl RecordedClients for JudgedRecording {
         });
         let last = to_peer.next()?;
         let simultaneous = to_peer.take_while(|other| other.opened_at == last.opened_at);
-        let ends = simultaneous.chain([last]).map(|one| facts.end_of(one));
-        ends.max()
+        let dials = simultaneous.chain([last]);
+        dials.map(|dial| facts.end_of(dial)).max()
     }
 
     fn topology_queries(&self, client: ClientId) -> Vec<Time> {

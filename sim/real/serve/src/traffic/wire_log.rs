@@ -67,8 +67,8 @@ pub(super) fn of(
             // The client may have left while the request was on its way.
             request.may_block |= connection.lost_at().is_none()
                 && ended_at <= sent_at + facts.healthy_latency(number);
-            request.is_subject =
-                (facts.texts.attempt_of(id)).is_some_and(|id| subject.contains(&id));
+            let attempt = facts.texts.attempt_of(id);
+            request.is_subject = attempt.is_some_and(|id| subject.contains(&id));
             log.push_request(sent_at, server_name(plan, connection), number, request);
         }
     }

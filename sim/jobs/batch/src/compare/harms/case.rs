@@ -89,17 +89,17 @@ impl RowPairTally {
 
     /// Returns whether the row has more of some harm, beyond chance.
     fn is_worse(&self) -> bool {
-        let has_more_findings = (self.harm.trends())
-            .any(|trend| matches!(trend, FindingTrend::New | FindingTrend::MoreFrequent));
+        let mut trends = self.harm.trends();
+        let has_more_findings =
+            trends.any(|trend| matches!(trend, FindingTrend::New | FindingTrend::MoreFrequent));
         has_more_findings || self.figures().any(|tally| !tally.growths().is_empty())
     }
 
     /// Returns whether the row has less of some harm, or the baseline may hide some. This needs no
     /// test of chance: a rare loss of data in the baseline must keep it from winning.
     fn may_be_better(&self) -> bool {
-        let has_fewer_findings = self
-            .harm
-            .trends()
+        let mut trends = self.harm.trends();
+        let has_fewer_findings = trends
             .any(|trend| trend <= FindingTrend::PerhapsGone || trend == FindingTrend::NotJudged);
         let has_lower_figure = self.figures().any(PairedHarmTally::has_lower_total);
         has_fewer_findings || has_lower_figure || self.has_unjudged_baseline

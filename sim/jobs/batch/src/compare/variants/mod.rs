@@ -95,7 +95,7 @@ pub fn compare_variants(
 
     let mut rows = Vec::new();
     let mut harm_rows = Vec::new();
-    for case in variants.chunk_by(|one, other| one.case == other.case) {
+    for case in variants.chunk_by(|variant, next| variant.case == next.case) {
         let (tallies, harms) = run_case(case, seeds, threads)?;
         let mut of_case = Vec::new();
         for (index, (variant, tally)) in case.iter().zip(&tallies).enumerate() {

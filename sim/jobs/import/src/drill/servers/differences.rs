@@ -69,8 +69,7 @@ pub(super) fn compare(
     if matches!(setting.name, "requirepass" | "user") {
         return compare_accounts(setting.name, (name, server), (other, reference));
     }
-    let is_open = is_unreported(setting.name, server) || is_unreported(setting.name, reference);
-    if is_open {
+    if is_unreported(setting.name, server) || is_unreported(setting.name, reference) {
         return None;
     }
 

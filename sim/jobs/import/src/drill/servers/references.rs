@@ -99,7 +99,7 @@ impl DrillServers {
         } else {
             host.eq_ignore_ascii_case(monitored)
                 || (primary.has_address(host) && primary.has_address(monitored))
-                || [host, monitored].map(|name| self.container_at(name)) == [Some(0); 2]
+                || (self.container_at(host) == Some(0) && self.container_at(monitored) == Some(0))
         };
         is_same_host && port == monitored_port
     }
@@ -170,9 +170,8 @@ impl DrillServers {
         let primary = &self.nodes[0];
         let files = deployment.replicas.iter().filter(|file| !file.is_observed);
         for file in files {
-            let (Some(line), Some((host, port))) =
-                (file.network.get("replicaof"), file.primary_address())
-            else {
+            let line = file.network.get("replicaof");
+            let Some((line, (host, port))) = line.zip(file.primary_address()) else {
                 continue;
             };
             let Some(name) = node_name(host, port) else {

@@ -94,13 +94,9 @@ impl OtherService {
         }
 
         let serves_http = is_listed(&spec.image.name, HTTP_IMAGES);
+        let names = format!("{name} {} {}", spec.name, spec.image.name);
         let mut has_hidden_routes = false;
-        if serves_http
-            || has_word(
-                &format!("{name} {} {}", spec.name, spec.image.name),
-                ROUTER_WORDS,
-            )
-        {
+        if serves_http || has_word(&names, ROUTER_WORDS) {
             let added = added_files(spec, files);
             has_hidden_routes = added.contains(&None)
                 || spec.build_doubt.is_some()
@@ -137,11 +133,8 @@ impl InitInputs {
         let mut ports = BTreeSet::from(["6379".to_owned(), "26379".to_owned()]);
         let mut hosts = BTreeSet::new();
         for process in &self.processes {
-            ports.extend(
-                ["port", "tls-port"]
-                    .iter()
-                    .filter_map(|name| process.value(name)),
-            );
+            let settings = ["port", "tls-port"].iter();
+            ports.extend(settings.filter_map(|name| process.value(name)));
             if let Some(facts) = &process.container {
                 hosts.extend(facts.aliases.iter().chain([&facts.host, &facts.workload]));
             }
