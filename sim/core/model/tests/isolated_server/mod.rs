@@ -1,4 +1,4 @@
-//! A server without a world, for benchmarks and for tests that count its work.
+//! A server without a world, for tests that count its work.
 
 use rebound_engine::{DefaultChoice, Duration, Time};
 use rebound_net::HostId;
