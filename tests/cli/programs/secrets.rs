@@ -173,7 +173,8 @@ fn a_password_that_a_program_sets_on_a_simulated_server_is_not_shown() {
     lab.write(
         "set.sh",
         r#"exec 3<> "/dev/tcp/$REBOUND_HOST/$REBOUND_PORT"
-printf 'CONFIG SET masterauth Zq7madeup\r\n' >&3
+printf 'CONFIG SET masterauth Zq7madeup\r\nLOGIN AUTH me Zq7second\r\n' >&3
+read -r _ <&3
 read -r _ <&3"#,
     );
 

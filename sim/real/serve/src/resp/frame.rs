@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use super::Arg;
 use rebound_sim::scenario::escape;
-use rebound_sim::text::mask_secrets;
+use rebound_sim::text::{mask_secrets, words_before_credentials};
 
 /// The protocol version of a connection.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
@@ -127,7 +127,8 @@ impl RespFrame {
                 let first = text.split(' ').next().unwrap_or_default();
                 let is_code = first.bytes().all(|byte| byte.is_ascii_uppercase());
                 let (code, message) = text.split_at(if is_code { first.len() } else { 0 });
-                format!("-{code}{}", escape(&mask_secrets(message)))
+                let message = without_echoed_credentials(message);
+                format!("-{code}{}", escape(&mask_secrets(&message)))
             }
             RespFrame::Integer(number) => format!(":{}", mask_secrets(&number.to_string())),
             RespFrame::Bulk(arg) => format!("\"{arg}\""),
@@ -139,6 +140,23 @@ impl RespFrame {
             RespFrame::Map(pairs) => format!("a map of {}", pairs.len()),
             RespFrame::Push(_) | RespFrame::Several(_) => "a confirmation".to_owned(),
         }
+    }
+}
+
+/// Cuts an error's message where it begins to quote the credentials of its request, as the error
+/// for an unknown command does.
+fn without_echoed_credentials(message: &str) -> String {
+    const QUOTES: [char; 2] = ['\'', '`'];
+
+    let words: Vec<&str> = message.split(' ').collect();
+    let bare = words
+        .iter()
+        .map(|word| word.trim_end_matches(',').trim_matches(QUOTES).as_bytes());
+    let harmless = words_before_credentials(bare).unwrap_or(words.len());
+
+    match (harmless..words.len()).find(|&index| words[index].starts_with(QUOTES)) {
+        Some(first_quoted) => format!("{} …", words[..first_quoted].join(" ")),
+        None => message.to_owned(),
     }
 }
 
