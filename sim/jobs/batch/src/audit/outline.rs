@@ -17,10 +17,16 @@ pub(super) fn steps(scenario: &Value) -> Vec<String> {
         let time = nanos("at").saturating_add(nanos("after"));
         (first.get("when").map_or(time, |_| u64::MAX), *index)
     });
-    let steps = sequences.into_iter().flat_map(|(_, sequence)| sequence);
-    steps
-        .map(|step| describe_step(&with_rounded_times(step), &Value::Null))
-        .collect()
+
+    let mut clauses = Vec::new();
+    for (_, sequence) in sequences {
+        let mut previous = &Value::Null;
+        for step in sequence {
+            clauses.push(describe_step(&with_rounded_times(step), previous));
+            previous = step;
+        }
+    }
+    clauses
 }
 
 /// Returns each server setting that the scenario makes.
