@@ -13,7 +13,7 @@ use rebound_batch::explain::exchange_of;
 use rebound_batch::program_test::judge_saved_run;
 use rebound_batch::verify::RunSpec;
 
-use rebound_sim::results::{CheckId, RunReport};
+use rebound_sim::results::{CheckId, Finding, RunReport};
 use rebound_sim::scenario::escape;
 use rebound_sim::trace::{Record, Sink};
 use rebound_view::{
@@ -77,10 +77,14 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    /// Returns whether no option selects among the events.
-    fn tells_whole_story(&self) -> bool {
-        let has_filter = !self.client.is_empty() || !self.node.is_empty() || !self.kind.is_empty();
-        !has_filter && !self.all && self.limit.is_none()
+    /// Returns whether the options select the whole story of the finding's client.
+    fn tells_story_of(&self, finding: &Finding) -> bool {
+        let follows_client = match &finding.client {
+            Some(client) => self.client.is_empty() || self.client.contains(client),
+            None => self.client.is_empty(),
+        };
+        let has_filter = !self.node.is_empty() || !self.kind.is_empty();
+        follows_client && !has_filter && !self.all && self.limit.is_none()
     }
 }
 
@@ -305,8 +309,8 @@ fn print_story(
 
     if !out.json_wanted() && !out.quiet() {
         let mut text = String::new();
-        if arguments.tells_whole_story()
-            && let Some(finding) = rebound_view::main_finding(&report)
+        if let Some(finding) = rebound_view::main_finding(&report)
+            && arguments.tells_story_of(finding)
             && let Some(exchange) = exchange_of(case, finding)?
         {
             let check = finding.check.name();
