@@ -98,7 +98,8 @@ pub fn check_model_can_run(
     let Some((place, why)) = plan.unsimulated_step() else {
         return Ok(());
     };
-    let advice = advice.unwrap_or("run this scenario with --server PATH");
+    let usual = format!("run this scenario with {}", plan.server_options());
+    let advice = advice.unwrap_or(&usual);
     Err(refuse(format!("{place}: {why}; {advice}")))
 }
 

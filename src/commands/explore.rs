@@ -20,7 +20,7 @@ use crate::output::{Output, Style};
 use crate::progress;
 use crate::render::document;
 use crate::render::text::format::{count, grouped, wrap};
-use crate::render::text::summary::warnings;
+use crate::render::text::summary::{UNTESTED_RULE, warnings};
 use crate::writer::{self, OutputKind};
 
 /// Arguments of `rebound explore`.
@@ -126,7 +126,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         warning.unwrap_or_default().text(out.view()) + &text(arguments, out, &report)
     })?;
     let is_violated = report.checks.iter().any(|check| check.broken.is_some());
-    Ok(match (is_violated, report.complete) {
+    let is_conclusive = report.complete && !report.untested_rule;
+    Ok(match (is_violated, is_conclusive) {
         (true, _) => Exit::Flagged,
         (false, true) => Exit::Clean,
         (false, false) => Exit::Inconclusive,
@@ -186,6 +187,9 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         };
         let checks = join_with_or(&holding);
         text.push_str(&wrap(&format!("{result} {checks}: {size}"), "  "));
+    }
+    if report.untested_rule {
+        text.push_str(&wrap(UNTESTED_RULE, "  "));
     }
     if let Some(stopped) = report.stopped {
         text.push_str(&wrap(&describe_stop(arguments, stopped), "  "));

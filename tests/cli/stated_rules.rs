@@ -327,6 +327,7 @@ fn a_rule_that_applied_to_no_request_does_not_pass() {
         ("run -q", 3),
         ("sweep -q --seeds 0..3", 3),
         ("check --seeds-per-scenario 3", 1),
+        ("explore --clients 1 --commands 1", 3),
     ] {
         let (code, text) = rebound(&lab, &format!("{command} pair.json"));
         assert_eq!(code, expected, "{text}");
@@ -342,6 +343,27 @@ fn a_rule_that_applied_to_no_request_does_not_pass() {
     let (code, text) = rebound(&lab, "run pair.json --set 'rule=after: redirect'");
     assert_eq!(code, 0, "{text}");
     assert!(text.contains("The stated rule applied to "), "{text}");
+}
+
+#[test]
+fn explore_passes_a_rule_that_applies() {
+    let lab = pair(json!({"rule": "hand-over: hold"}));
+    let (code, text) = rebound(&lab, "explore pair.json --clients 1 --commands 1");
+    assert_eq!(code, 0, "{text}");
+}
+
+#[test]
+fn the_advice_to_use_real_servers_removes_the_rule() {
+    let passwords = json!({"requirepass": "x", "masterauth": "y"});
+    let lab = pair(json!({"rule": "hand-over: hold", "server_config": passwords}));
+    let text = |options: &str| rebound(&lab, &format!("run pair.json {options}")).1;
+
+    let advice = text("");
+    assert!(
+        advice.contains("--server PATH --set rule=none."),
+        "{advice}"
+    );
+    assert!(text("--set rule=none").contains("with --server PATH."));
 }
 
 #[test]

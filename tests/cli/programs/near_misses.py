@@ -105,7 +105,18 @@ def loads_late() -> None:
     connection.call("EVAL", "return 1", 1, KEY, number)
 
 
+def asks_each_time() -> None:
+    """Asks a Sentinel for the primary before each write."""
+    sentinel = parse_address(os.environ["REBOUND_SENTINELS"].split(",")[0])
+    for number in ticks(0.2):
+        with suppress(OSError):
+            connection = Connection(ask_for_primary(sentinel, 0))
+            exchange(connection, "SET", KEY, number)
+            connection.socket.close()
+
+
 PROGRAMS = {
+    "asks-each-time": asks_each_time,
     "leaves-handshake": leaves_handshake,
     "pops-elsewhere": lambda: selects_once("BLPOP", "jobs", 0.2),
     "writes-elsewhere": lambda: selects_once("SET", KEY, 1),

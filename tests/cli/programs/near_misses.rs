@@ -43,6 +43,24 @@ fn a_silent_client_gets_no_cause_and_no_connection_that_it_has_closed() {
 }
 
 #[test]
+fn a_client_awaits_no_reply_on_a_connection_that_it_has_closed() {
+    let text = test("--failover silent-host --verbose", "leaves-handshake", 1);
+
+    assert_in_order(&text, &["stuck-client", "had not sent its next command"]);
+    assert!(!text.contains("waited for the unresponsive"), "{text}");
+}
+
+#[test]
+fn a_planned_failover_that_sentinel_aborts_is_not_ok() {
+    let options = "--mode sentinel --failover planned-failover";
+    let aborted = format!("{options} --set failover-timeout=300ms");
+
+    let text = test(&aborted, "asks-each-time", 3);
+    assert_in_order(&text, &["became a replica again"]);
+    test(options, "asks-each-time", 0);
+}
+
+#[test]
 fn only_a_wait_in_another_database_leaves_the_outage_open() {
     let text = test("--failover crash", "pops-elsewhere", 1);
     assert_in_order(&text, &["Longest outage: at least", "changed-database"]);

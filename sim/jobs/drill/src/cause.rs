@@ -215,28 +215,6 @@ pub(crate) fn lacks_failover(drill: FailoverKind, trial: &MeasuredTrial) -> bool
     is_expected && trial.runs[0].report.stopped.is_none() && !has_promotion(trial)
 }
 
-/// Describes a planned failover that was accepted, but did not move the primary. Where Sentinel
-/// chooses the replica, no step can wait for it.
-pub(crate) fn describe_failed_hand_over(drill: FailoverKind, run: &TrialRun) -> Option<String> {
-    let properties = drill.properties();
-    if !properties.is_hand_over || run.plan.sentinel.is_none() || !run.is_complete() {
-        return None;
-    }
-    if properties.fails_back && run.events.promotions.len() == 1 {
-        return Some("The second failover promoted no replica.".to_owned());
-    }
-
-    let successor = *run.events.promotions.last()?;
-    if run.role_at(successor, Time::NEVER)? != Role::Replica {
-        return None;
-    }
-    Some(format!(
-        "The primary did not move: {} was promoted, but became a replica again. Sentinel \
-         aborts a failover that outlasts its failover-timeout.",
-        run.plan.nodes[usize::from(successor.0)].name
-    ))
-}
-
 fn repeated_failovers(drill: FailoverKind, run: &TrialRun) -> Option<usize> {
     // A rollout can stop each new primary in turn.
     let expected = if drill.stops().is_replacement() {

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::acceptance::Acceptance;
 use crate::avoidance;
-use crate::cause::{DrillCauses, describe_failed_hand_over, lacks_failover};
+use crate::cause::{DrillCauses, lacks_failover};
 use crate::evidence::DrillEvidence;
 use crate::exceeded_limit::ExceededLimit;
 use crate::sample::DrillSample;
@@ -369,13 +369,14 @@ impl DrillOutcome {
 
         let facts = TrialFacts {
             lacks_promotion: lacks_failover(drill, measured),
+            failed_hand_over: measured.runs[0].describe_failed_hand_over(drill),
             unavoidable,
             ..measured.facts(ProgramHabits::default())
         };
         let judgement = judge(&facts, &settings.policy(drill));
 
         let description = measured.runs[0].plan.document.description.as_deref();
-        let mut row = DrillOutcome {
+        DrillOutcome {
             description: description.map(Into::into),
             verdict: Some(report.verdict),
             judgement: Some(RowJudgement::from(&judgement)),
@@ -384,11 +385,7 @@ impl DrillOutcome {
             unavoidable,
             evidence: DrillEvidence::of_trial(measured, &judgement),
             ..Self::not_run(drill, None, "")
-        };
-        if let Some(reason) = describe_failed_hand_over(drill, &measured.runs[0]) {
-            row.doubt(&reason);
         }
-        row
     }
 
     /// Returns its result, unless the drill does not fit.

@@ -138,7 +138,7 @@ impl ScenarioStateSpace {
         widths[depth] += 1;
     }
 
-    fn scratch(&self) -> MutexGuard<'_, TransitionBuffers> {
+    pub(crate) fn scratch(&self) -> MutexGuard<'_, TransitionBuffers> {
         self.scratch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -226,6 +226,7 @@ fn search(
     if verdicts.iter().all(|verdict| verdict.broken.is_some()) {
         stopped = None;
     }
+    let untested_rule = options.plan.stated_rule().is_some() && !model.scratch().has_applied_rule;
     Ok(ExploreReport {
         schema: ExploreReport::SCHEMA.to_owned(),
         scenario: options.plan.name.clone(),
@@ -235,6 +236,7 @@ fn search(
         depth: checker.max_depth() as u64,
         complete: stopped.is_none(),
         stopped,
+        untested_rule,
         checks: verdicts,
         left_out: model.scenario.left_out(),
     })

@@ -9,7 +9,7 @@ use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::client;
 use rebound_sim::valkey::{
     AddressBook, Command, ConnSlot, Effect, EventLoopTurn, HostClock, Input, Message,
-    MessagePayloadStore, NodeId, RandomSource, RequestTag, Server, ServerStartMode,
+    MessagePayloadStore, NodeId, RandomSource, RequestTag, Server, ServerEvent, ServerStartMode,
 };
 
 use crate::scenario::{UntimedScenario, UntimedTimelineStep};
@@ -32,6 +32,8 @@ pub(crate) struct TransitionBuffers {
     opened_count: u32,
     /// The connection events, while they are being recorded.
     pub events: Option<Vec<ExploredNetworkEvent>>,
+    /// Set once the stated rule has applied to a request, in any interleaving.
+    pub has_applied_rule: bool,
 }
 
 impl Default for TransitionBuffers {
@@ -48,6 +50,7 @@ impl Default for TransitionBuffers {
             interned: InternTables::default(),
             opened_count: 0,
             events: None,
+            has_applied_rule: false,
         }
     }
 }
@@ -269,6 +272,9 @@ impl TransitionExecutor<'_> {
                 }
             }
             Effect::Panic | Effect::Exit => self.kill(node),
+            Effect::Note(ServerEvent::Gate { is_ruled: true, .. }) => {
+                self.scratch.has_applied_rule = true;
+            }
             Effect::Note(_) => {}
             Effect::BusDial(_) | Effect::BusSend(..) | Effect::BusClose(..) => {
                 unreachable!("standalone servers have no bus")

@@ -37,6 +37,8 @@ pub struct TrialFacts {
     pub moves_primary: bool,
     /// True if a drill should have promoted a replica, and ran to its end without doing so.
     pub lacks_promotion: bool,
+    /// The reason why a planned failover that was accepted did not move the primary.
+    pub failed_hand_over: Option<String>,
     pub unavoidable: UnavoidableHarm,
     pub servers: ServerOutcome,
     pub program: ProgramOutcome,

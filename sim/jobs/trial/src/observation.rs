@@ -20,6 +20,7 @@ use rebound_scenario::scenario::steps::StepSpec;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
 use rebound_server::valkey::{NodeId, Role, ServerEvent};
 
+use crate::catalogue::FailoverKind;
 use crate::database_change::DatabaseChange;
 use crate::struck_sentinel::StruckSentinelWatch;
 use crate::successor::{DetachedSuccessor, SuccessorWatch};
@@ -120,6 +121,28 @@ impl TrialRun {
         let mut reports = self.events.roles.iter();
         let (.., role) = reports.rfind(|(at, id, _)| *id == node && *at <= time)?;
         Some(*role)
+    }
+
+    /// Describes a planned failover that was accepted, but did not move the primary. Where Sentinel
+    /// chooses the replica, no step can wait for it.
+    pub fn describe_failed_hand_over(&self, failover: FailoverKind) -> Option<String> {
+        let properties = failover.properties();
+        if !properties.is_hand_over || self.plan.sentinel.is_none() || !self.is_complete() {
+            return None;
+        }
+        if properties.fails_back && self.events.promotions.len() == 1 {
+            return Some("The second failover promoted no replica.".to_owned());
+        }
+
+        let successor = *self.events.promotions.last()?;
+        if self.role_at(successor, Time::NEVER)? != Role::Replica {
+            return None;
+        }
+        Some(format!(
+            "The primary did not move: {} was promoted, but became a replica again. Sentinel \
+         aborts a failover that outlasts its failover-timeout.",
+            self.plan.nodes[usize::from(successor.0)].name
+        ))
     }
 
     /// Returns whether the run reached its end, and every step took effect.

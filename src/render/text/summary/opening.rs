@@ -23,7 +23,7 @@ use crate::render::text::format::{
 use crate::render::text::summary::{Abbreviations, bounces, outages, short_time, traffic};
 use crate::render::text::{latency, programs};
 
-const UNTESTED_RULE: &str = "The stated rule was not tested: it applied to no request.";
+pub const UNTESTED_RULE: &str = "The stated rule was not tested: it applied to no request.";
 
 /// The opening paragraphs of a report.
 pub struct SummaryOpening {

@@ -96,7 +96,7 @@ pub(super) struct ReplyWait {
     command: u32,
     pub(super) since: Time,
     pub(super) until: Time,
-    pub(super) peer: HostId,
+    pub(super) over: PeerConnection,
     pub(super) is_blocking: bool,
 }
 
@@ -450,7 +450,7 @@ impl<'a> AttemptScan<'a> {
                 command: progress.command.number,
                 since,
                 until,
-                peer: over.peer,
+                over,
                 is_blocking,
             });
         }

@@ -311,8 +311,8 @@ impl<'a> ClientView<'a> {
         wait: &ReplyWait,
     ) -> Option<Obstacle> {
         let from = self.requests.from;
-        let to = state.plan.node_at(wait.peer)?;
-        let old = StaleTarget::Host(wait.peer);
+        let to = state.plan.node_at(wait.over.peer)?;
+        let old = StaleTarget::Host(wait.over.peer);
         let lacks_timeout = self.lacks_timeout();
         let is_silent = state.is_silent(from, to, wait.since);
 
@@ -343,9 +343,7 @@ impl<'a> ClientView<'a> {
 
         let (peer, step) = self.last_contact?;
         let obstacle = match step {
-            ContactOutcome::Pending(over)
-                if over.end(&state.plan).is_none_or(|end| self.now < end) =>
-            {
+            ContactOutcome::Pending(over) if over.is_open_at(&state.plan, self.now) => {
                 Unreachable(PathProblem::Unanswered(peer))
             }
             ContactOutcome::Answered(at, _) if at < available.since => return None,

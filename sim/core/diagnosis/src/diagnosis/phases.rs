@@ -380,7 +380,8 @@ fn replay_instants(
     times.extend(recorder.annotations.iter().map(|(at, ..)| *at));
     times.extend(answer_expiries(recorder, outage));
     for (_, change) in changes {
-        if let ClientChange::Traffic(TrafficEvent::Dialled(over)) = change
+        if let ClientChange::Traffic(TrafficEvent::Dialled(over) | TrafficEvent::Sent(over, _)) =
+            change
             && recorder.plan.is_external(outage.client)
         {
             times.extend(over.end(recorder.plan));
@@ -556,7 +557,10 @@ fn external_obstacle(
     let [last_failure, next_failure] = client.failures_around(now);
 
     let begun = waits.iter().take_while(|wait| wait.since <= now);
-    let mut current = begun.filter(|wait| now < wait.until);
+    let mut unanswered = begun.filter(|wait| now < wait.until);
+    // A client that has closed a connection awaits no reply on it.
+    let is_awaited = |wait: &&ReplyWait| wait.over.is_open_at(&state.plan, now);
+    let mut current = unanswered.clone().filter(is_awaited);
     if let Some(obstacle) = current.find_map(|wait| client.reply_obstacle(state, available, wait)) {
         return Some(obstacle);
     }
@@ -589,9 +593,11 @@ fn external_obstacle(
     }
 
     // A DNS lookup, a dial or a handshake may explain the delay.
+    let has_given_up = unanswered.any(|wait| !is_awaited(&wait));
     client
         .preparation_obstacle(state, available)
         .or_else(|| client.idle_after_failure_obstacle())
+        .or(has_given_up.then_some(Obstacle::Delay(ClientActivity::Idle)))
 }
 
 /// Returns for how long `command` waits for one thing in all, given the client's `later` changes.

@@ -42,6 +42,10 @@ impl PeerConnection {
         let clients = plan.visit.as_ref()?;
         clients.connection_end(self.peer, self.dialled_at)
     }
+
+    pub(crate) fn is_open_at(self, plan: &Plan, now: Time) -> bool {
+        self.end(plan).is_none_or(|end| now < end)
+    }
 }
 
 /// An event at the client's end. A message without a command is the library's own, such as a

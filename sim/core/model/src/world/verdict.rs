@@ -94,6 +94,7 @@ impl TraceRecorder {
     /// Reports the inputs that the run could not reproduce. Some replace its other findings.
     fn report_model_limits(&mut self, plan: &Plan, version: &Behaviour) {
         let visit = plan.visit.as_deref();
+        let options = plan.server_options();
         if let Some(problems) = plan.describe_known_problems() {
             self.checks.replace_findings(Cause::KnownProblem, problems);
         } else if let Some(why) = self.checks.findings.missing_file.take() {
@@ -102,7 +103,7 @@ impl TraceRecorder {
             && let Some(setting) = plan.unsimulated_setting()
         {
             let why = format!(
-                "{setting}, which the model does not simulate. Run the scenario with --server PATH."
+                "{setting}, which the model does not simulate. Run the scenario with {options}."
             );
             self.checks.replace_findings(Cause::UnsimulatedSetting, why);
         } else if let Some(why) = why_rule_is_ignored(plan, version) {
@@ -111,7 +112,7 @@ impl TraceRecorder {
         } else if let Some(commands) = visit.and_then(RecordedClients::unmodelled_commands) {
             let why = format!(
                 "The clients sent {commands}, which the model does not simulate. Run the scenario \
-                 with --server PATH. {INSTALL_SERVER}"
+                 with {options}. {INSTALL_SERVER}"
             );
             self.checks.replace_findings(Cause::UnsimulatedCommand, why);
         }

@@ -12,7 +12,7 @@ use crate::truth::sentences::Sentence;
 pub const SENTENCES: &[Sentence] = &[
     (
         &[CheckId::NotJudged],
-        r"The model of \S+ lacks the defect that this scenario shows on real servers\. (?P<why>.+) Run the scenario with --server PATH\.",
+        r"The model of \S+ lacks the defect that this scenario shows on real servers\. (?P<why>.+) Run the scenario with --server PATH(?: --set rule=none)?\.",
         |c| {
             if c.text("why") == "They crash on CLUSTER SETSLOT in a transaction." {
                 let steps = c.seen.plan.written["timeline"].to_string();

@@ -50,7 +50,8 @@ impl Plan {
         };
         Some(format!(
             "The model of {name} lacks the defect that this scenario shows on real servers. {reason} \
-             Run the scenario with --server PATH."
+             Run the scenario with {}.",
+            self.server_options()
         ))
     }
 

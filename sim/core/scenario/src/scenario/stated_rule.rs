@@ -38,6 +38,14 @@ impl Plan {
         self.nodes.first()?.config.rule.as_deref()
     }
 
+    /// Returns the options that run the scenario on real servers, which refuse a stated rule.
+    pub fn server_options(&self) -> &'static str {
+        match self.stated_rule() {
+            Some(_) => "--server PATH --set rule=none",
+            None => "--server PATH",
+        }
+    }
+
     /// Returns the keys and values of `--set` that remove the stated rule, and keep the checks.
     pub fn rule_removal(&self) -> Vec<(&'static str, &'static str)> {
         let mut settings = vec![("rule", NO_RULE)];

@@ -528,7 +528,8 @@ impl Combination<'_> {
         measured: &MeasuredTrial,
         habits: ProgramHabits,
     ) -> Result<(), Error> {
-        let facts = measured.facts(habits);
+        let mut facts = measured.facts(habits);
+        facts.failed_hand_over = measured.runs[0].describe_failed_hand_over(self.failover);
         let judgement = judge(&facts, &TrialPolicy::test(options.limits));
 
         // A failure is repeated once, to prove that it reproduces.

@@ -12,7 +12,7 @@ use crate::rhythm::RequestSilence;
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
 
 /// The rules. Their order decides no result, but reports explain the first reason first.
-pub(super) const ALL: [TrialRule; 23] = [
+pub(super) const ALL: [TrialRule; 24] = [
     slow_recovery,
     unshown_recovery,
     findings,
@@ -29,6 +29,7 @@ pub(super) const ALL: [TrialRule; 23] = [
     missed_fault,
     limits,
     grave_harm,
+    failed_hand_over,
     missing_failover,
     unfinished_program,
     unknown_outage,
@@ -302,6 +303,12 @@ fn missing_failover(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason
         ServerOutcome::Undisturbed => vec![TrialReason::Missed(TrialMiss::NoDisturbance)],
         ServerOutcome::Recovered | ServerOutcome::TwoPrimaries => Vec::new(),
     }
+}
+
+fn failed_hand_over(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let check = CheckId::NotJudged;
+    let doubt = |why| TrialReason::NotMeasured { check, why };
+    facts.failed_hand_over.iter().cloned().map(doubt).collect()
 }
 
 /// A final check waits longest when something is missing, so a program that was stopped has not passed.
