@@ -22,7 +22,7 @@ jobs:
           ${{ fromJSON(github.event.schedule == '47 2 * * 0' && '["arm", "dist", "gates", "largest_exploration"]' || '[
             "slow_tests properties record_release",
             "docs packages peers artefacts presets runners other_platforms",
-            "instructions expectations reports profiles browser shards harms laws kept_seeds baselines bounces reshardings",
+            "instructions expectations reports profiles browser shards harms laws shrinking kept_seeds baselines bounces reshardings",
             "servers hosted conformance_report matrix",
             "server_expectations known_bugs audits findings drills procedures drill_matrix platform_steps haproxy",
             "clients client_bugs programs ground_truth paths",

@@ -240,7 +240,11 @@ fn a_stored_run_without_the_list_says_so_unless_it_can_be_repeated() {
         let ended = lab.shell(&format!("rebound report {input} --out p.html"));
         assert_eq!(ended.code, 0, "{}", ended.stderr);
         let page = lab.read("p.html");
-        assert_eq!(page.contains("the longest chain first"), is_known, "{input}");
+        assert_eq!(
+            page.contains("the longest chain first"),
+            is_known,
+            "{input}"
+        );
         assert_eq!(
             page.contains("clients are not listed"),
             !is_known,

@@ -174,7 +174,7 @@ fn highest_epoch(state: &Value) -> f64 {
     match state {
         Value::Array(items) => items.iter().map(highest_epoch).fold(own, f64::max),
         Value::Object(fields) => fields.values().map(highest_epoch).fold(own, f64::max),
-        _ => own,
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => own,
     }
 }
 
@@ -237,7 +237,7 @@ fn regressions<'a>(lab: &Lab, without: &Value, with: &'a Value, seeds: u32) -> V
         match *measured {
             Check(_) => before == 0.0 && after == f64::from(seeds),
             FAILED => after > 2.0 * before + 10.0,
-            _ => after > before + WAIT_NOISE_MS,
+            Figure(_) | Epoch => after > before + WAIT_NOISE_MS,
         }
     });
     measures

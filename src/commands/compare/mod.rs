@@ -46,7 +46,7 @@ pub struct Arguments {
     suggest: bool,
     /// Compare these values of a setting, rule or client parameter; the first is the baseline.
     /// Repeat it, or add --versions, for a grid: the rules, or else the values of the first --vary,
-    /// are compared in each combination of the others
+    /// are compared for each value of the others
     // Clap would quote an invalid value, which may be a password.
     #[arg(long, value_name = "KEY=A,B,…", conflicts_with = "suggest")]
     vary: Vec<String>,

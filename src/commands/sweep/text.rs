@@ -119,12 +119,14 @@ fn add_next_commands(
     layout.required(command_line::to_find_delays(plan, seed, finished.version));
 
     if let Some(keep) = command_line::to_keep_seed(plan, seed, finished.version) {
-        let mut commands = next_command("To keep it for CI:", keep);
+        let keep = next_command("To keep it for CI:", keep);
+        let mut commands = keep.clone();
         if let Some(release) = fix.and_then(FindingFix::plain_upgrade) {
             let retest = format!("rebound check --version {release}");
             commands += next_command("To test it on the fix:", retest);
         }
-        layout.optional(PartRank::NextCommand, commands);
+        let forms = vec![commands, keep, Document::default()];
+        layout.first_fitting(PartRank::NextCommand, forms);
     }
 }
 

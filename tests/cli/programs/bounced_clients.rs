@@ -60,8 +60,7 @@ fn a_program_in_the_loop_of_a_hand_over_gets_the_release_with_the_fix_as_not_run
     let limits = "--max-time 0 --max-outage 100ms";
     let line = format!("rebound test {options} --failover drill {limits} -- bash app.sh");
     let test = lab.shell(&line).stdout;
-    assert!(
-        test.contains("remedy  Upgrade to the latest 8.0 patch"),
-        "{test}"
-    );
+    assert!(test.contains("-REDIRECT"), "{test}");
+    // An application's author cannot change the servers.
+    assert!(!test.contains("Upgrade to"), "{test}");
 }

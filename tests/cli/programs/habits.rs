@@ -143,10 +143,12 @@ fn a_test_that_ends_at_its_first_error_gets_that_errors_diagnosis() {
     }
 
     let result = on_request("", "first_error crash 5");
+    let row = &result["failovers"][0];
     assert_in_order(
-        &result["failovers"][0]["remarks"].to_string(),
-        &["before its client was served again", "`old`"],
+        &row["remarks"].to_string(),
+        &["before its client was served again"],
     );
+    assert_eq!(row["exchange"]["entries"][0]["server"], "old");
 }
 
 #[test]

@@ -47,7 +47,7 @@ fn a_signal_ends_the_current_run_and_keeps_the_rows_that_have_overtaken_it() {
         let mut messages = BufReader::new(child.stderr.take().expect("a pipe"));
         let mut line = String::new();
         messages.read_line(&mut line).expect("a line");
-        assert_eq!(line, "rebound: lost-reply: ok so far\n");
+        assert_eq!(line, "rebound: lost-reply: ok\n");
 
         // A terminal and `timeout` signal the whole group.
         let signalled_at = Instant::now();

@@ -252,7 +252,7 @@ fn pages_show_output_as_text_and_stored_results_start_no_program() {
         0,
     );
     let page = lab.read("run.html");
-    assert_in_order(&page, &["Program output", "&lt;b&gt;token", "app/one"]);
+    assert_in_order(&page, &["app/one", "Output of", "&lt;b&gt;token"]);
     assert!(!page.contains("<b>token"));
     output(&lab, "run s.json --format json -- false > run.json", 1);
     assert_in_order(

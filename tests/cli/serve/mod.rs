@@ -55,9 +55,10 @@ fn a_recorded_session_replays_only_as_recorded() {
     let (lab, report) = bounced(&["--record", "r.json", "--seed", "7"]);
     std::fs::remove_file(lab.path("s.json")).expect("the scenario");
     let (code, mut again) = lab.json(&["run", "r.json"]);
-    // Only `run` explains outages and gives a fix.
-    again.as_object_mut().expect("a report").remove("outages");
-    again.as_object_mut().expect("a report").remove("fix");
+    // Only `run` explains findings and gives a fix.
+    for field in ["outages", "exchanges", "fix"] {
+        again.as_object_mut().expect("a report").remove(field);
+    }
     for field in ["traffic", "bounced_clients"] {
         assert_eq!(again[field], report[field], "{field}");
     }

@@ -31,4 +31,4 @@ pub mod sample;
 pub mod sensitivity;
 pub mod settings;
 mod turns;
-pub mod worse_case;
+mod worse_case;

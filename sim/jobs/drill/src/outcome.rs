@@ -28,7 +28,6 @@ use crate::evidence::DrillEvidence;
 use crate::exceeded_limit::ExceededLimit;
 use crate::sample::DrillSample;
 use crate::settings::{RehearsalSettings, SECOND};
-use crate::worse_case::WorseCase;
 
 /// The result of one drill, with the fields that follow from its judgement.
 #[derive(Serialize, JsonSchema)]
@@ -231,6 +230,21 @@ fn follows_from_unknown(doubt: &TrialReason, report: &RunReport) -> bool {
     let lacks_count = matches!(doubt, TrialReason::Unknown(UnknownFigure::LostWrites))
         || matches!(doubt, TrialReason::Limit(unmet) if unmet.evidence == LimitEvidence::UnknownCount);
     doubt.cause() == Cause::UnknownInput.name() || (lacks_count && has_counted_losses)
+}
+
+/// The result of a drill if an assumed fact is at an end of its plausible range.
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+pub struct WorseCase {
+    /// The harm that grows and its condition, such as "loss if servers return in 1s".
+    pub condition: String,
+    /// The options or inputs that state the facts.
+    pub options: String,
+    /// The worse value of each figure, from the drill as assumed and one run under a light load.
+    pub figures: FailoverFigures,
+    /// The reasons for the result of that run.
+    pub(crate) judgement: RowJudgement,
+    /// The result as assumed, as a sentence.
+    pub(crate) as_assumed: String,
 }
 
 impl DrillOutcome {

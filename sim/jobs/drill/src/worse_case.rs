@@ -6,30 +6,12 @@ use rebound_import::drill::{approximate, with_light_load};
 use rebound_import::variation::RangeEnd;
 use rebound_sim::results::Margin;
 use rebound_trial::figures::FailoverFigures;
-use rebound_trial::judge::RowJudgement;
 use rebound_trial::measure::{Trial, why_real_servers};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 
-use crate::outcome::DrillOutcome;
+use crate::outcome::{DrillOutcome, WorseCase};
 use crate::rehearsal::{Rehearsal, thin_out};
 use crate::settings::RehearsalSettings;
 use crate::turns::loses_clearly_more;
-
-/// The result of a drill if an assumed fact is at an end of its plausible range.
-#[derive(Clone, Serialize, Deserialize, JsonSchema)]
-pub struct WorseCase {
-    /// The harm that grows and its condition, such as "loss if servers return in 1s".
-    pub condition: String,
-    /// The options or inputs that state the facts.
-    pub options: String,
-    /// The worse value of each figure, from the drill as assumed and one run under a light load.
-    pub figures: FailoverFigures,
-    /// The reasons for the result of that run.
-    pub(crate) judgement: RowJudgement,
-    /// The result as assumed, as a sentence.
-    pub(crate) as_assumed: String,
-}
 
 /// Returns the worst result of `row` at the ends of its assumed facts, if that is clearly worse.
 pub(crate) fn find(

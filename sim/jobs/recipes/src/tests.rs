@@ -329,7 +329,7 @@ fn a_loaded_library_yields_to_a_declared_one() {
 }
 
 #[test]
-fn the_oldest_installed_copy_decides_and_its_upgrade_comes_first() {
+fn the_oldest_installed_copy_decides_and_the_needed_version_comes_first() {
     let project = tempfile::tempdir().unwrap();
     let copy = project
         .path()
@@ -343,7 +343,7 @@ fn the_oldest_installed_copy_decides_and_its_upgrade_comes_first() {
     let excerpt = recipes[0].excerpt_for(&Vec::new());
 
     assert!(
-        excerpt.notes[0].starts_with("Upgrade ioredis"),
+        excerpt.notes[0].starts_with("The whole recipe needs ioredis"),
         "{excerpt:?}"
     );
     assert!(excerpt.notes[0].contains("5.3.2"), "{excerpt:?}");

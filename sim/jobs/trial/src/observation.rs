@@ -140,7 +140,7 @@ impl TrialRun {
         }
         Some(format!(
             "The primary did not move: {} was promoted, but became a replica again. Sentinel \
-         aborts a failover that outlasts its failover-timeout.",
+             aborts a failover that outlasts its failover-timeout.",
             self.plan.nodes[usize::from(successor.0)].name
         ))
     }

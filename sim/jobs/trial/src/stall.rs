@@ -5,11 +5,8 @@ use std::ops::Range;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::{Action, ActionKind};
 
+use crate::catalogue::STALL_TIME;
 use crate::observation::TrialRun;
-
-/// The length of the stall in `slow-server`. It is below the shortest read timeout that Rebound
-/// advises, which is 3 s, so that a program that follows the advice waits for its end.
-pub(crate) const STALL_TIME: Duration = Duration::millis(2500);
 
 /// The commands that a program gave up, although their node was about to answer.
 #[derive(Copy, Clone, Debug)]

@@ -18,7 +18,7 @@ use strum::IntoStaticStr;
 
 /// The model version. One scenario, behaviour and seed give one trace and one set of findings within
 /// a version. `.ci/update-model --raise` raises it, and a test fails if a run changes without that.
-pub const MODEL: &str = "22";
+pub const MODEL: &str = "23";
 
 /// The verdict on a run.
 #[derive(

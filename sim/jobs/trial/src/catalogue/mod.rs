@@ -36,6 +36,7 @@ pub use properties::{
     FailoverOffer, FailoverProperties, FailoverStart, NodeAddressing, ServiceOffer,
     StoppedProcesses,
 };
+pub(crate) use routing::STALL_TIME;
 pub use routing::has_shard_names;
 
 /// Sentinel's default `down-after-milliseconds`, which outlasts the retries of most libraries.

@@ -9,8 +9,11 @@ use rebound_server::valkey::NodeId;
 
 use super::{FailoverScript, ScriptOrMisfit, in_seconds};
 use crate::site::{FailoverSite, RestartPolicy};
-use crate::stall::STALL_TIME;
 use crate::steps::{first, freeze, optional, point, then};
+
+/// The length of the stall in `slow-server`. It is below the shortest read timeout that Rebound
+/// advises, which is 3 s, so that a program that follows the advice waits for its end.
+pub(crate) const STALL_TIME: Duration = Duration::millis(2500);
 
 /// The detection time that a stall needs. A peer may have last heard from the node a while before it.
 const STALL_DETECTION_TIME: Duration = Duration::secs(6);

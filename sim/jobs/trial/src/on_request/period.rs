@@ -10,11 +10,11 @@ use rebound_scenario::scenario::programs::control::{ControlledTest, RequestedFai
 use rebound_server::valkey::NodeId;
 
 use super::{ControlledRun, session, shard_of};
-use crate::catalogue::FailoverKind;
+use crate::catalogue::{FailoverKind, STALL_TIME};
 use crate::facts::{FindingFact, HiddenOutage, ProgramOutcome, RunFacts, TrialFacts};
 use crate::figures::{FailoverFigures, OutageLength};
 use crate::measure::spans;
-use crate::stall::{STALL_TIME, StallTimeouts};
+use crate::stall::StallTimeouts;
 use crate::tally::{MeasuredOutage, count_duplicates, is_old_loss, known_count};
 
 /// One failover of one test.

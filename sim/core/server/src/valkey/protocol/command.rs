@@ -342,6 +342,7 @@ impl Command {
     #[inline(always)]
     const fn parts(self) -> CommandParts {
         use CommandKind as Kind;
+        use MembershipSubcommand::{Forget, Meet, Replicate};
         match self {
             Command::Get(key) => CommandParts::on(Kind::Get, key),
             Command::MGet(key, more) => CommandParts {
@@ -406,15 +407,9 @@ impl Command {
                 CommandParts::of(Kind::ClusterCancelSlotMigrations)
             }
             Command::ClusterBumpEpoch => CommandParts::of(Kind::ClusterBumpEpoch),
-            Command::ClusterPeer(MembershipSubcommand::Meet, _) => {
-                CommandParts::of(Kind::ClusterMeet)
-            }
-            Command::ClusterPeer(MembershipSubcommand::Forget, _) => {
-                CommandParts::of(Kind::ClusterForget)
-            }
-            Command::ClusterPeer(MembershipSubcommand::Replicate, _) => {
-                CommandParts::of(Kind::ClusterReplicate)
-            }
+            Command::ClusterPeer(Meet, _) => CommandParts::of(Kind::ClusterMeet),
+            Command::ClusterPeer(Forget, _) => CommandParts::of(Kind::ClusterForget),
+            Command::ClusterPeer(Replicate, _) => CommandParts::of(Kind::ClusterReplicate),
             Command::ClusterSyncSlots(_) => CommandParts::of(Kind::ClusterSyncSlots),
             Command::Script(script, key) => CommandParts {
                 write: script.write(),
