@@ -91,8 +91,8 @@ def with_resharding(rng: random.Random) -> Json:
     slots = rng.choice([50, 200, 500])
     resharding = {"reshard": {"from": "shard-0-0", "to": "shard-1-0", "slots": [f"0-{slots - 1}"]}}
     # A slot takes about 2 ms.
-    during = {"at": f"{1000 + rng.randrange(slots)}ms"}
-    afterwards = {"then": True, "wait_for": {"is": "accepted"}}
+    during: Json = {"at": f"{1000 + rng.randrange(slots)}ms"}
+    afterwards: Json = {"then": True, "wait_for": {"is": "accepted"}}
     timeline = [
         {"at": "1s", "may_fail": True, "do": resharding},
         rng.choice([during, afterwards]) | {"do": cluster_fault(rng.randrange(2), rng)},

@@ -285,16 +285,16 @@ def aof_is_in_no_file(trial: Trial) -> None:
 @case("Fail over without Sentinel")
 def each_setting_differs(trial: Trial) -> None:
     deployment = trial.deployment
-    primary, target = deployment.start_replication(2, {"node": ["save 3600 1"]})
+    primary, target = deployment.start_replication(2, {"node": ["maxmemory 1gb"]})
     module = deployment.folder / "module.so"
     source = ROOT / "tests/cli/real_servers/module.c"
     subprocess.run(["cc", "-shared", "-fPIC", "-o", module, source], check=True)
 
     # The logins of a replica change on the primary, where they break no link.
     differences = {
-        "save": (target, 'appendonly no\nsave ""'),
+        "appendonly": (target, "appendonly no"),
         "appendfsync": (target, "appendfsync no"),
-        "maxmemory-policy": (target, "maxmemory 1gb\nmaxmemory-policy allkeys-lru"),
+        "maxmemory-policy": (target, "maxmemory-policy allkeys-lru"),
         "requirepass": (target, f"requirepass {PASSWORD}"),
         "masteruser": (primary, "masteruser nobody"),
         "maxclients": (target, "maxclients 100"),

@@ -168,10 +168,10 @@ def write_inputs(
 def replace(case: Deployment, processes: list[PlainProcess]) -> None:
     """Stops processes with SIGTERM, and starts them again after the time to return."""
     running = [process.process for process in processes if process.process]
-    for process in running:
-        process.terminate()
-    for process in running:
-        process.wait()
+    for child in running:
+        child.terminate()
+    for child in running:
+        child.wait()
 
     time.sleep(case.return_seconds)
     for process in processes:
