@@ -242,7 +242,7 @@ impl Server {
     }
 
     /// Returns the command's flags. EXEC combines those of the queued commands.
-    #[inline]
+    #[inline(always)]
     pub(super) fn effective_flags(
         &self,
         slot: ConnSlot,
