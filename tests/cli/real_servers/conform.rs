@@ -109,7 +109,8 @@ fn an_upgrade_without_its_binary_is_left_out_on_both_sides() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn an_upgrade_on_one_binary_is_not_judged() {
-    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let workspace = Workspace::new();
+    let server = server("9.1.0");
     let run = workspace.json("run rolling-upgrade", &server);
     assert_eq!(run["verdict"], "inconclusive", "{run:#}");
     assert_eq!(run["findings"][0]["cause"], "same-binary");

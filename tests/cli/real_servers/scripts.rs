@@ -100,7 +100,8 @@ fn a_start_script_is_subject_to_the_faults_of_its_nodes_paths() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_start_script_that_fails_or_hangs_in_the_scenario_is_a_finding() {
-    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let workspace = Workspace::new();
+    let server = server("9.1.0");
     for (second_start, expected, recovers) in [
         ("exit 3", "exited with code 3", true),
         ("exec valkey-server missing.conf", "cannot be read", true),
@@ -128,7 +129,8 @@ fn a_start_script_that_fails_or_hangs_in_the_scenario_is_a_finding() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_start_script_that_does_not_reach_the_initial_state_is_an_error() {
-    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let workspace = Workspace::new();
+    let server = server("9.1.0");
     for (script, expected) in [
         ("true", "exited with code 0 without executing"),
         ("sleep 1000", "had not executed the server"),
@@ -145,7 +147,8 @@ fn a_start_script_that_does_not_reach_the_initial_state_is_an_error() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_pre_stop_script_delays_sigterm_until_it_exits() {
-    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let workspace = Workspace::new();
+    let server = server("9.1.0");
     let timeline = json!([{"at": "1s", "do": {"terminate": {"node": "b", "grace": "2s"}}}]);
     for (script, expected, shuts_down) in [
         ("exit 4", "exited with code 4", true),
@@ -165,7 +168,8 @@ fn a_pre_stop_script_delays_sigterm_until_it_exits() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn no_output_shows_a_secret_of_a_start_script() {
-    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let workspace = Workspace::new();
+    let server = server("9.1.0");
     let script = format!("echo \"given $TOKEN $*\"; set --\n{FIXED_ROLES}");
     write_case(&workspace, &script, &json!([restart("b")]));
 
@@ -194,7 +198,8 @@ fn no_output_shows_a_secret_of_a_start_script() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_configuration_on_the_volume_is_confined_and_receives_rewrites() {
-    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let workspace = Workspace::new();
+    let server = server("9.1.0");
     let script = "cd /data; grep maxmemory own.conf || echo 'logfile own.log' > own.conf\n\
         [ $HOSTNAME = a ] || set -- --replicaof a 6379\nexec valkey-server own.conf \"$@\"";
     let rewrite = json!({"node": "b", "run": ["CONFIG SET maxmemory 1gb", "CONFIG REWRITE"]});
@@ -217,7 +222,8 @@ fn a_configuration_on_the_volume_is_confined_and_receives_rewrites() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn replay_commands_and_checkpoints_identify_the_script() {
-    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let workspace = Workspace::new();
+    let server = server("9.1.0");
     write_case(&workspace, FIXED_ROLES, &json!([]));
     let summary = workspace.text("run s.json --start-script ./script.sh", &server);
     let (_, rest) = summary
@@ -244,7 +250,8 @@ fn replay_commands_and_checkpoints_identify_the_script() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_kept_seed_runs_only_with_a_script_and_a_program_in_the_same_places() {
-    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let workspace = Workspace::new();
+    let server = server("9.1.0");
     write_case(&workspace, FIXED_ROLES, &json!([]));
     for (options, code) in [
         (
@@ -348,7 +355,8 @@ fn a_shrunk_drill_still_runs_with_its_scripts() {
 #[test]
 #[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_hook_fails_over_only_if_its_sentinel_outlives_it() {
-    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let workspace = Workspace::new();
+    let server = server("9.1.0");
     let manifest = include_str!("../init/inputs/prestop.yaml");
     for hook in ["", "lifecycle: {preStop: {sleep: {seconds: 20}}}"] {
         workspace.write(

@@ -70,8 +70,7 @@ pub struct RunReport {
     /// as `clusters of 9.2`. Missing if all were compared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<String>,
-    /// The rule that the scenario states, which is a proposal that no release has. Missing if there
-    /// is none.
+    /// The proposed rule for the hand-over, if the scenario states one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stated_rule: Option<String>,
     /// The binaries, if the servers were real.

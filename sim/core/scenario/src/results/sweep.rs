@@ -43,8 +43,7 @@ pub struct SweepReport {
     /// as `clusters of 9.2`. Missing if all were compared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<String>,
-    /// The rule that the scenario states, which is a proposal that no release has. Missing if there
-    /// is none.
+    /// The proposed rule for the hand-over, if the scenario states one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stated_rule: Option<String>,
     /// The server binaries, if the nodes were real.
