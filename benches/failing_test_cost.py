@@ -15,7 +15,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-GUIDE = ROOT / "docs/how-to/test-a-client.md"
+GUIDE = ROOT / "docs/programs.md"
 WORKER = ROOT / "docs/examples/orders/worker.py"
 DYING_WORKER = ROOT / "benches/dying_worker.py"
 CASES = [("standalone", "client.py"), ("sentinel", "worker.py"), ("dns", str(DYING_WORKER))]

@@ -12,7 +12,7 @@ DOCS = Path(__file__).resolve().parents[3] / "docs"
 
 
 def from_guide(heading):
-    section = (DOCS / "how-to/fail-over-in-a-test.md").read_text().split(f"## {heading}\n")[1]
+    section = (DOCS / "programs.md").read_text().split(f"#### {heading}\n")[1]
     return re.search(r"```sh[^\n]*\n(.*?)\n```", section, re.DOTALL)[1]
 
 
