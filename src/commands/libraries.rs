@@ -214,7 +214,7 @@ mod tests {
     /// Sentinel and cluster presets are listed by their library's name, without the suffix.
     #[test]
     fn the_manual_names_every_preset() {
-        let page = include_str!("../../docs/reference/clients.md");
+        let page = include_str!("../../docs/formats.md");
         for preset in PRESETS {
             let name = preset.name.trim_end_matches("-recipe");
             let is_listed = |line: &str| {

@@ -61,14 +61,13 @@ fn the_action_declares_what_it_uses_and_uses_what_it_declares() {
         assert!(!text(input, "description").is_empty(), "{name}");
         assert!(input["default"].is_string(), "{name}: a default in quotes");
     }
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/ci-formats.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/results.md");
     let page = std::fs::read_to_string(path).expect("a page");
-    let (_, table) = page
-        .split_once("| Input | Meaning | Default |")
-        .expect("a table");
+    let (_, table) = page.split_once("| `command` | Inputs |").expect("a table");
     let table = table.split("\n\n").next().expect("its rows");
     for input in keys(&action["inputs"]) {
-        assert!(table.contains(&format!("`{input}`")), "{input}");
+        let is_listed = input == "command" || table.contains(&format!("`{input}`"));
+        assert!(is_listed, "{input}");
     }
     for step in list(&action["runs"], "steps") {
         let script = text(step, "run");

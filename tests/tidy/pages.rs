@@ -9,8 +9,7 @@ use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Source, read, sources};
 
 const LIBRARY: &str = "reports/scenarios.md";
-const CHECKS: &str = "docs/checks/README.md";
-const RULES: &str = "docs/appendix/check-rules.md";
+const CHECKS: &str = "docs/results.md";
 
 #[test]
 fn the_library_page_has_every_scenario() {
@@ -31,23 +30,21 @@ fn the_library_page_has_every_scenario() {
 #[test]
 fn the_manual_has_a_section_for_each_check_and_no_other() {
     let checks: BTreeSet<&str> = CheckId::ALL.into_iter().map(CheckId::name).collect();
-    for (path, marker) in [(CHECKS, "### "), (RULES, "## ")] {
-        let page = read(path);
-        let headings = page.lines().filter_map(|line| line.strip_prefix(marker));
-        let names = headings.filter(|heading| heading.starts_with(char::is_lowercase));
-        assert_eq!(names.collect::<BTreeSet<_>>(), checks, "{path}");
-    }
+    let page = read(CHECKS);
+    let headings = page.lines().filter_map(|line| line.strip_prefix("### "));
+    let names = headings.filter(|heading| heading.starts_with(char::is_lowercase));
+    assert_eq!(names.collect::<BTreeSet<_>>(), checks);
 }
 
 #[test]
 fn every_cause_is_in_the_section_of_its_check() {
-    let page = read(RULES);
+    let page = read(CHECKS);
     let missing = Cause::all().filter_map(|cause| {
-        let heading = format!("{}\n", cause.check().name());
-        let section = page.split("\n## ").find(|part| part.starts_with(&heading));
+        let heading = format!("# {}\n", cause.check().name());
+        let section = page.split("\n##").find(|part| part.starts_with(&heading));
         let named = format!("`{}`", cause.name());
         let missing = !section.is_some_and(|section| section.contains(&named));
-        missing.then(|| Complaint::new(RULES, 1, "no such cause", named))
+        missing.then(|| Complaint::new(CHECKS, 1, "no such cause", named))
     });
     assert_none(missing.collect());
 }

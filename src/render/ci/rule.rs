@@ -34,9 +34,7 @@ pub enum Severity {
 }
 
 /// The manual's explanation of each check, under a third-level heading.
-const CHECKS_PAGE: &str = include_str!("../../../docs/checks/README.md");
-/// The causes and the limits of each check, under a second-level heading.
-const RULES_PAGE: &str = include_str!("../../../docs/appendix/check-rules.md");
+const CHECKS_PAGE: &str = include_str!("../../../docs/results.md");
 
 impl CiRule {
     /// Returns every rule, in the order of SARIF's rule indices.
@@ -136,14 +134,11 @@ impl CiRule {
     }
 }
 
-/// Returns a check's two sections of the manual, without their headings.
+/// Returns a check's section of the manual, without its heading.
 fn check_help(check: CheckId) -> Option<String> {
-    let name = check.name();
-    let (_, advice) = CHECKS_PAGE.split_once(&format!("\n### {name}\n"))?;
-    let advice = advice.split("\n##").next()?.trim();
-    let (_, rule) = RULES_PAGE.split_once(&format!("\n## {name}\n"))?;
-    let rule = rule.split("\n## ").next()?.trim();
-    Some(strip_relative_links(&format!("{advice}\n\n{rule}")))
+    let (_, rest) = CHECKS_PAGE.split_once(&format!("\n### {}\n", check.name()))?;
+    let section = rest.split("\n##").next()?;
+    Some(strip_relative_links(section.trim()))
 }
 
 /// Replaces each link into the manual with its text, because the target does not exist where the
@@ -172,7 +167,7 @@ mod tests {
 
     #[test]
     fn the_documentation_has_every_rule_of_its_own() {
-        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/appendix/file-formats.md");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/formats.md");
         let page = std::fs::read_to_string(path).expect("a page");
         for rule in CiRule::all() {
             let level = match rule.level() {

@@ -182,7 +182,7 @@ fn the_commands_of_a_baseline_are_offered_only_without_a_remedy_and_work() {
 
 /// Returns the script that the guide to CI saves under this name.
 fn script_of_guide(name: &str) -> &'static str {
-    let page = include_str!("../../../docs/how-to/run-in-ci.md");
+    let page = include_str!("../../../docs/results.md");
     let (_, rest) = page
         .split_once(&format!("```sh file={name}\n"))
         .expect(name);

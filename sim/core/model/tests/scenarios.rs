@@ -578,7 +578,7 @@ fn slots_that_stay_in_their_shard_or_are_moved_on_are_no_undone_migration() {
 
 #[test]
 fn the_format_reference_quotes_a_real_error() {
-    let page = folder().join("../docs/reference/scenario-format.md");
+    let page = folder().join("../docs/formats.md");
     let page = fs::read_to_string(page).expect("the page");
     let misspelt = r#"{
         "name": "test", "clients": [{"name": "app"}],

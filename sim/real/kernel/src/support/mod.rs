@@ -187,10 +187,7 @@ mod tests {
     #[test]
     fn the_reference_shows_the_table() {
         const MARKER: &str = "<!-- Below: generated from the kernel's table. -->\n";
-        let path = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/../../../docs/appendix/system-calls.md"
-        );
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/system-calls.md");
         let page = std::fs::read_to_string(path).unwrap();
         let (introduction, table) = page.split_once(MARKER).unwrap();
         if std::env::var_os("REBOUND_BLESS").is_some() {

@@ -1,4 +1,4 @@
-//! The table of system calls, flags and options. `docs/appendix/system-calls.md` is made from it.
+//! The table of system calls, flags and options. `docs/system-calls.md` is made from it.
 
 use rustix::io::Errno;
 
@@ -152,7 +152,7 @@ pub static TABLE: &[SupportSection] = &[
         Approximate("Segments have no permissions or times, and take at most 1 GiB together. \
             `shmctl` has only `IPC_STAT` and `IPC_RMID`.") => shmget shmat shmdt shmctl;
         Approximate("Nothing is locked.") => mlock munlock mlockall munlockall;
-        Approximate("All memory is always free: 16 GiB, or [less for a JVM](machine.md#the-jvm).")
+        Approximate("All memory is always free: 16 GiB, or [less for a JVM](formats.md#the-jvm).")
             => sysinfo;
         Absent(Errno::NOSYS) => pkey_alloc get_mempolicy mbind;
     },
