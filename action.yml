@@ -1,4 +1,4 @@
-# Runs Rebound in a workflow of GitHub Actions; docs/reference/ci-formats.md explains it,
+# Runs Rebound in a workflow of GitHub Actions; docs/results.md#write-reports explains it,
 # docs/examples/rebound.yml is a workflow to copy. Nothing is uploaded from here.
 #
 # What a caller hands in reaches the scripts as environment variables, never as text of theirs:

@@ -1,6 +1,6 @@
 # Holds scenarios to what they expect, in a repository of your own: copy this file to
 # .github/workflows/rebound.yml. The scenarios are in the folder `scenarios`, with regression
-# seeds in `scenarios/regressions.json` if there are some. See Rebound's docs/how-to/run-in-ci.md.
+# seeds in `scenarios/regressions.json` if there are some. See Rebound's docs/results.md#run-in-ci.
 #
 # Set two repository variables first: REBOUND_URL, the Git URL from which you got Rebound, and
 # REBOUND_COMMIT, the full hash of the commit to build.

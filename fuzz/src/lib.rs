@@ -3,7 +3,7 @@
 //!
 //! A [`Target`] is one parser together with the code that consumes its result. `cargo fuzz`
 //! searches for inputs that reach new code (`fuzz_targets/`). `cargo test` runs the corpus and a
-//! fixed set of mutated inputs (`tests/targets.rs`). See `docs/development/testing.md`.
+//! fixed set of mutated inputs (`tests/targets.rs`). See `DEVELOPMENT.md#fuzzing`.
 
 mod fuzzer;
 mod inputs;

@@ -1,6 +1,6 @@
 //! Runs the commands that the README and the manual show, and compares their output.
 //!
-//! Each page runs in its own folder, from top to bottom:
+//! Each `##` section of a chapter runs in its own folder, from top to bottom:
 //!
 //! - A block marked `file=NAME` is saved under that name.
 //! - A block marked `from=PATH` must be a part of that file of the repository.
@@ -20,6 +20,7 @@
 use std::net::TcpListener;
 use std::path::Path;
 use std::str::Lines;
+use std::sync::Mutex;
 
 use itertools::Itertools;
 
@@ -32,51 +33,58 @@ const GAP: &str = "…";
 /// A shell function that turns the exit code of a finding into success.
 const ALLOW_FINDINGS: &str = r#"rebound() { command rebound "$@" || [ $? -eq 1 ]; }"#;
 
-macro_rules! pages {
-    ($($(#[$attribute:meta])* $name:ident: $path:literal,)*) => {
-        const PAGES: &[&str] = &[$($path),*];
+/// Sections share pages, so only one test at a time may rewrite a page.
+static REWRITING: Mutex<()> = Mutex::new(());
+
+macro_rules! sections {
+    ($($(#[$attribute:meta])* $name:ident: $page:literal $title:literal,)*) => {
+        const SECTIONS: &[(&str, &str)] = &[$(($page, $title)),*];
 
         $(
             #[test]
             $(#[$attribute])*
             fn $name() {
-                Reader::new(Lab::empty(), None).check_page($path);
+                Reader::new(Lab::empty(), None).check_section($page, $title);
             }
         )*
     };
 }
 
-pages! {
+sections! {
     #[ignore = "large: runs every command of the README"]
-    readme: "README.md",
+    readme: "README.md" "Find, explain and keep a bounce",
+    #[ignore = "large: runs a whole drill"]
+    readme_drill: "README.md" "Three more uses",
     #[ignore = "large: runs every command of the tutorial"]
-    tutorial: "docs/tutorial.md",
-    check_a_history: "docs/how-to/check-a-history.md",
+    tutorial: "docs/tutorial.md" "Tutorial",
     #[ignore = "large: runs a whole guide"]
-    compare_remedies: "docs/how-to/compare-remedies.md",
-    cookbook: "docs/how-to/cookbook.md",
+    write_a_scenario: "docs/scenarios.md" "Write a scenario",
     #[ignore = "large: runs a whole guide"]
-    design_a_fix: "docs/how-to/design-a-fix.md",
+    investigate_a_finding: "docs/scenarios.md" "Investigate a finding",
     #[ignore = "large: runs a whole guide"]
-    investigate_a_finding: "docs/how-to/investigate-a-finding.md",
+    compare_versions: "docs/scenarios.md" "Compare versions and settings",
+    remedies: "docs/scenarios.md" "Remedies",
     #[ignore = "large: runs a whole guide"]
-    rehearse_a_failover: "docs/how-to/rehearse-a-failover.md",
-    run_in_ci: "docs/how-to/run-in-ci.md",
-    run_on_many_machines: "docs/how-to/run-on-many-machines.md",
-    search_for_bugs: "docs/how-to/search-for-bugs.md",
+    design_a_fix: "docs/scenarios.md" "Design a fix for the hand-over",
+    search_for_bugs: "docs/scenarios.md" "Search for bugs",
+    check_a_history: "docs/scenarios.md" "Check a history for linearizability",
     #[ignore = "large: runs a whole guide"]
-    test_on_a_managed_service: "docs/how-to/test-on-a-managed-service.md",
+    test_on_a_managed_service: "docs/programs.md" "Test on a managed service",
     #[ignore = "large: runs a whole guide"]
-    write_a_scenario: "docs/how-to/write-a-scenario.md",
-    #[ignore = "large: runs a whole page of the manual"]
-    checks: "docs/checks/README.md",
+    find_the_risks: "docs/deployments.md" "Find and fix the risks",
+    #[ignore = "large: runs a whole drill"]
+    describe_your_deployment: "docs/deployments.md" "Describe your deployment",
+    #[ignore = "large: explains a run of 200,000 events"]
+    read_a_result: "docs/results.md" "Read a result",
+    run_in_ci: "docs/results.md" "Run in CI",
+    run_on_many_machines: "docs/results.md" "Run on many machines",
 }
 
 #[test]
 fn the_steps_of_a_hazard_stop_if_another_process_has_one_of_their_ports() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
-    let page = read("docs/appendix/hazards.md");
+    let page = read("reports/hazards.md");
     let (_, rest) = page.split_once("```sh\n").unwrap();
     let (functions, _) = rest.split_once("```").unwrap();
 
@@ -101,32 +109,61 @@ fn the_steps_of_a_hazard_stop_if_another_process_has_one_of_their_ports() {
     assert_eq!(with_own_server.stdout, "started\nsent\n");
 }
 
-/// `tests/system/runners/run.sh` runs the files that this page quotes.
+/// `tests/system/runners/run.sh` runs the files that the manual quotes.
 #[test]
-fn fail_over_in_a_test() {
-    let page = read("docs/how-to/fail-over-in-a-test.md");
-    assert_eq!(Reader::new(Lab::empty(), None).run_page(&page), page);
+fn each_quotation_is_in_its_file() {
+    let mut count = 0;
+    for chapter in chapters() {
+        for block in CodeBlock::all(&read(&chapter)) {
+            if let Some(file) = block.mark("from") {
+                let text = block.text();
+                assert!(read(&file).contains(&text), "{file} lacks:\n{text}");
+                count += 1;
+            }
+        }
+    }
+    assert!(count > 0);
 }
 
 #[test]
-fn a_test_runs_each_guide_that_has_commands() {
+fn a_test_runs_each_section_that_has_commands() {
     let server_tests = include_str!("real_servers/manual.rs");
-    let guides = Path::new(ROOT).join("docs/how-to").read_dir();
 
-    for guide in guides.expect("the guides") {
-        let name = guide.expect("a guide").file_name();
-        let path = format!("docs/how-to/{}", name.display());
-        let runs_on_servers = server_tests.contains(&format!("check_page({path:?})"));
+    for chapter in chapters() {
+        for section in read(&chapter).split("\n## ") {
+            let title = section.lines().next().expect("a title");
+            let call = format!("check_section({chapter:?}, {title:?})");
+            let runs_on_servers = server_tests.contains(&call);
+            let runs_on_model = SECTIONS.contains(&(&chapter, title));
 
-        for block in CodeBlock::runnable(&read(&path)) {
-            let runs_on_model = PAGES.contains(&path.as_str()) && !block.needs_server();
-            assert!(
-                runs_on_model || runs_on_servers,
-                "no test runs this block of {path}:\n{}",
-                block.text()
-            );
+            for block in CodeBlock::runnable(section) {
+                assert!(
+                    runs_on_servers || (runs_on_model && !block.needs_server()),
+                    "no test runs this block of {chapter}, {title}:\n{}",
+                    block.text()
+                );
+            }
         }
     }
+}
+
+/// Returns the paths of the README and of the manual's pages.
+fn chapters() -> Vec<String> {
+    let mut paths = vec!["README.md".to_owned()];
+    for entry in Path::new(ROOT).join("docs").read_dir().expect("the manual") {
+        paths.push(format!("docs/{}", entry.unwrap().file_name().display()));
+    }
+    paths.retain(|path| path.ends_with(".md"));
+    paths
+}
+
+/// Returns the `##` section of a page that has this title.
+fn read_section(page: &str, title: &str) -> String {
+    let heading = format!("{title}\n");
+    let text = read(page);
+    let section = text.split("\n## ").find(|part| part.starts_with(&heading));
+    let section = section.unwrap_or_else(|| panic!("{page} lacks {title:?}"));
+    section.to_owned()
 }
 
 /// A fenced block of a page.
@@ -144,17 +181,19 @@ impl<'page> CodeBlock<'page> {
         Some(CodeBlock { info, body })
     }
 
-    /// Returns the blocks of `page` that a test has to run.
-    fn runnable(page: &'page str) -> Vec<Self> {
+    fn all(page: &'page str) -> Vec<Self> {
         let mut blocks = Vec::new();
         let mut lines = page.lines();
         while let Some(line) = lines.next() {
-            if let Some(block) = Self::read(line, &mut lines)
-                && block.is_runnable()
-            {
-                blocks.push(block);
-            }
+            blocks.extend(Self::read(line, &mut lines));
         }
+        blocks
+    }
+
+    /// Returns the blocks of `page` that a test has to run.
+    fn runnable(page: &'page str) -> Vec<Self> {
+        let mut blocks = Self::all(page);
+        blocks.retain(Self::is_runnable);
         blocks
     }
 
@@ -215,27 +254,27 @@ impl Reader {
         }
     }
 
-    /// Asserts that the page shows what its commands print, or rewrites it.
-    pub fn check_page(mut self, page: &str) {
-        let shown = read(page);
+    /// Asserts that a section of a page shows what its commands print, or rewrites it.
+    pub fn check_section(mut self, page: &str, title: &str) {
+        let shown = read_section(page, title);
         assert!(
             !CodeBlock::runnable(&shown).is_empty(),
-            "{page} shows no command"
+            "{page} shows no command under {title:?}"
         );
         let actual = self.run_page(&shown);
         if page == "README.md" {
             assert!(self.warnings.is_empty(), "{page}: {:#?}", self.warnings);
         }
         if std::env::var_os("REBOUND_BLESS").is_some() {
-            // Two tests can read one page, so an accurate one is left alone.
             if actual != shown {
-                std::fs::write(Path::new(ROOT).join(page), actual).expect("a writable page");
+                let _guard = REWRITING.lock().expect("no failed rewrite");
+                let text = read(page).replace(&shown, &actual);
+                std::fs::write(Path::new(ROOT).join(page), text).expect("a writable page");
             }
             return;
         }
-        for (index, (shown, actual)) in shown.lines().zip(actual.lines()).enumerate() {
-            let line = index + 1;
-            assert_eq!(shown, actual, "{page}:{line}; REBOUND_BLESS=1 rewrites it");
+        for (shown, actual) in shown.lines().zip(actual.lines()) {
+            assert_eq!(shown, actual, "{page}; REBOUND_BLESS=1 rewrites it");
         }
     }
 
@@ -258,9 +297,6 @@ impl Reader {
         let text = block.text();
         if let Some(file) = block.mark("file") {
             self.lab.write(&file, &text);
-        }
-        if let Some(file) = block.mark("from") {
-            assert!(read(&file).contains(&text), "{file} lacks:\n{text}");
         }
 
         let unchanged = text.lines().map(str::to_owned).collect();
@@ -427,7 +463,7 @@ fn a_gap_within_a_line_excuses_only_its_own_text() {
 #[ignore = "large: runs the scenario of every symptom"]
 fn each_symptom_is_reproduced() {
     let mut reader = Reader::new(Lab::empty(), None);
-    for block in CodeBlock::runnable(&read("docs/symptoms.md")) {
+    for block in CodeBlock::runnable(&read("operators/symptoms.md")) {
         assert_eq!(reader.run_block(&block), block.body);
     }
 }

@@ -1,4 +1,4 @@
-//! Tests of the promises in `docs/stability.md`.
+//! Tests of the promises in `docs/formats.md#stability`.
 //!
 //! Each directory in `releases/` holds the files that one release stored. The newest also has the
 //! snapshot of its command line: `action.yml`, and `offered.json`, which lists its commands, flags

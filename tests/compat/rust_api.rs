@@ -1,4 +1,4 @@
-//! The public Rust paths, which `docs/appendix/rust-api.md` lists, used as a program would.
+//! The public Rust paths, which `docs/formats.md#rust-api` lists, used as a program would.
 
 use std::fs;
 use std::sync::Arc;

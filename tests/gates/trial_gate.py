@@ -12,7 +12,7 @@ from typing import Protocol
 
 FACTOR = 5
 BASELINE = "baseline.json"
-# The options of the recipe in docs/how-to/run-in-ci.md.
+# The options of the recipe in docs/results.md#run-in-ci.
 RECORD = ("--format", "json")
 COMPARE = ("--since", BASELINE)
 

@@ -119,30 +119,35 @@ def describe_bounds(library: Library) -> str:
 def section(library: Library, lookup: Lookup) -> str:
     paragraphs = [f"## {library.label}"]
     header = library.header
-    for field in header.find("Price") + header.find("Subscription") + header.find("Limit"):
+    for field in header.find("Subscription") + header.find("Limit"):
         label = f"{field.name} ({', '.join(field.scope)})" if field.scope else field.name
         paragraphs.append(f"**{label}:** {field.text}")
     if set(library.workloads) != set(WORKLOADS):
         paragraphs.append(f"Workloads: {', '.join(library.workloads)}.")
 
     planned = list_cells([library], 1)
-    columns = [(mode, settings) for mode in library.modes for settings in SETTINGS]
     rows = []
     unmeasured = []
     for case in dict.fromkeys(cell.case for cell in planned):
-        cells = [Cell(library, mode, case, settings) for mode, settings in columns]
-        if any(lookup(cell) for cell in cells if cell in planned):
-            texts = [describe(cell, lookup) if cell in planned else "" for cell in cells]
+        cells = [Cell(library, mode, case, "recipe") for mode in library.modes]
+        if any(lookup(cell) for cell in planned if cell.case == case):
+            texts = [describe_pair(cell, lookup) if cell in planned else "" for cell in cells]
             rows.append([case, *texts])
         else:
             unmeasured.append(f"`{case}`")
 
     if rows:
-        headings = [f"`{mode}`, {settings}" for mode, settings in columns]
+        headings = [f"`{mode}`" for mode in library.modes]
         paragraphs.append(table(["Case", *headings], rows))
     if unmeasured:
         paragraphs.append(f"Not measured: {', '.join(unmeasured)}.")
     return "\n\n".join(paragraphs)
+
+
+def describe_pair(cell: Cell, lookup: Lookup) -> str:
+    """Returns the outcome with the defaults, and that with the recipe if it differs."""
+    texts = [describe(replace(cell, settings=settings), lookup) for settings in SETTINGS]
+    return " → ".join(dict.fromkeys(texts))
 
 
 def describe(cell: Cell, lookup: Lookup) -> str:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the hazards of docs/appendix/hazards.md on real servers.
+"""Checks the hazards of reports/hazards.md on real servers.
 
 The command of each entry must print the lines that the entry quotes, and the same run must have
 the check and cause that the table of hazards names. Exits with 1 if an entry fails, and otherwise
@@ -17,8 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-TABLE = "docs/explanation/findings.md"
-PAGE = "docs/appendix/hazards.md"
+PAGE = "reports/hazards.md"
 # The page gives every other binary a name that ends with its version.
 PLAIN_NAMES = {"valkey-server": "valkey-server-9.1.0"}
 # The options of `replay` that select the run. The others select what it prints.
@@ -45,11 +44,11 @@ class MissingServerError(Exception):
     """A command names a server that was not given."""
 
 
-def read_hazards(table: str, page: str) -> list[Hazard]:
+def read_hazards(page: str) -> list[Hazard]:
     """Returns the hazards in the order of the table. Exits if the table and the entries differ."""
     parts = ANCHOR.split(page)
     entries = dict(zip(parts[1::2], parts[2::2], strict=True))
-    rows = ROW.findall(table)
+    rows = ROW.findall(page)
     anchors = [row[0] for row in rows]
     if not rows or sorted(anchors) != sorted(parts[1::2]):
         unmatched = sorted(set(anchors) ^ set(entries))
@@ -125,8 +124,8 @@ def main() -> int:
     parser.add_argument("--only", default="", metavar="REGEX", help="selects hazards by scenario")
     arguments = parser.parse_args()
     servers = {name_of(server): server.absolute() for server in arguments.servers}
-    table, page = ((ROOT / path).read_text(encoding="utf-8") for path in (TABLE, PAGE))
-    hazards = read_hazards(table, page)
+    page = (ROOT / PAGE).read_text(encoding="utf-8")
+    hazards = read_hazards(page)
     hazards = [hazard for hazard in hazards if re.search(arguments.only, hazard.scenario)]
     if not hazards:
         parser.error(f"no scenario of {PAGE} matches {arguments.only}")

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the table of known bugs in docs/appendix/hazards.md: the row's check must flag each seed
+# Runs the table of known bugs in reports/hazards.md: the row's check must flag each seed
 # on the first release, and each seed must be clean on the second. An audit of the scenario must
 # call the first release worse.
 #
@@ -64,7 +64,7 @@ while IFS='|' read -r -u 3 _ _ scenario before after check _; do
     expect "$scenario" "$after" 0
     audit "$scenario" "$before" "$after"
     rows=$((rows + 1))
-done 3< <(grep '^|.*| `bug-' docs/appendix/hazards.md | tr -d '`' | sed 's/ *| */|/g')
+done 3< <(grep '^|.*| `bug-' reports/hazards.md | tr -d '`' | sed 's/ *| */|/g')
 
 scenarios=(scenarios/bug-*.json)
 if [ "$rows" != "${#scenarios[@]}" ]; then

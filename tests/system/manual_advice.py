@@ -3,8 +3,8 @@
 
     tests/system/manual_advice.py
 
-Only docs/procedures.md may tell the reader to change a running server. Each of its procedures
-needs a case, and a row in docs/development/procedure-tests.md, as does each known hazard.
+Only operators/procedures.md may tell the reader to change a running server. Each of its procedures
+needs a case, and each known hazard needs a row in DEVELOPMENT.md.
 """
 
 import re
@@ -15,10 +15,8 @@ from pathlib import Path
 from manual_cases import CASES
 from manual_page import PAGE, ROOT, code_spans, read_procedures
 
-INDEX = ROOT / "docs/development/procedure-tests.md"
-FINDINGS = ROOT / "docs/explanation/findings.md"
-# The steps of the hazards destroy scratch servers on purpose.
-EXEMPT_PAGES = {PAGE, ROOT / "docs/appendix/hazards.md"}
+INDEX = ROOT / "DEVELOPMENT.md"
+HAZARDS = ROOT / "reports/hazards.md"
 
 CHANGING_COMMAND = re.compile(
     r"\b(BGREWRITEAOF|BGSAVE|CLIENT (KILL|PAUSE|UNPAUSE)|CONFIG (REWRITE|SET)|FAILOVER|FLUSHALL"
@@ -66,20 +64,14 @@ def find_advice(page: Path) -> Iterator[str]:
 
 
 def find_untested() -> Iterator[str]:
-    """Yields a complaint for each procedure, case or hazard that lacks its counterpart."""
+    """Yields a complaint for each procedure without a case, and each hazard without a row."""
     procedures, index = read_procedures(PAGE), INDEX.read_text()
     called = {step.called_procedure for steps in procedures.values() for step in steps}
     for title in procedures:
         if title not in called and all(title != tested for tested, _ in CASES):
             yield f"{PAGE.name}: no case follows '{title}'"
-        if f"[{title}](" not in index:
-            yield f"{INDEX.name}: '{title}' is missing"
 
-    for title, function in CASES:
-        if not re.search(rf"\[{title}\]\(.*`{function.__name__}`", index):
-            yield f"{INDEX.name}: the row of '{title}' lacks the case {function.__name__}"
-
-    for hazard in re.findall(r"(?m)^\| \[.*?hazards\.md#([a-z-]+)", FINDINGS.read_text()):
+    for hazard in re.findall(r"(?m)^\| \[.*?\]\(#([a-z-]+)", HAZARDS.read_text()):
         if f"`{hazard}`" not in index:
             yield f"{INDEX.name}: the hazard {hazard} is missing"
 
@@ -93,8 +85,8 @@ def find_dead_ends() -> Iterator[str]:
 
 
 def main() -> int:
-    pages = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
-    pages = [page for page in pages if page not in EXEMPT_PAGES and "development" not in page.parts]
+    pages = [ROOT / "README.md", *ROOT.glob("docs/*.md"), *ROOT.glob("operators/*.md")]
+    pages.remove(PAGE)
     complaints = [complaint for page in pages for complaint in find_advice(page)]
     complaints += find_untested()
     complaints += find_dead_ends()

@@ -5,7 +5,7 @@ use toml::Value;
 use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Package, packages, read};
 
-const PAGE: &str = "docs/development/architecture.md";
+const PAGE: &str = "ARCHITECTURE.md";
 const SECTIONS: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
 
 #[test]

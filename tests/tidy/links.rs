@@ -6,18 +6,18 @@ use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Source, manual, read, sources};
 
 const INDEX: &str = "docs/README.md";
+const FOLDERS: [&str; 3] = ["docs/", "operators/", "reports/"];
 
 #[test]
 fn the_links_in_messages_and_comments_work() {
-    let pages = manual();
+    let pages = sources("md");
     let mut complaints = Vec::new();
     for source in sources("rs") {
         // Tests make up paths.
         if source.path.starts_with("tests/") {
             continue;
         }
-        let lines = (1..).zip(source.text.lines());
-        for (number, line) in lines.filter(|(_, line)| line.contains("docs/")) {
+        for (number, line) in (1..).zip(source.text.lines()) {
             for link in manual_links(line) {
                 if !resolves(link, &pages) {
                     let expected = "a page or a heading of the manual";
@@ -35,7 +35,8 @@ fn the_index_links_to_every_page() {
     let mut linked = vec![INDEX.to_owned(), "README.md".to_owned()];
     for event in Parser::new(&read(INDEX)) {
         if let Event::Start(Tag::Link { dest_url, .. }) = event {
-            linked.push(format!("docs/{dest_url}"));
+            let path = format!("docs/{dest_url}");
+            linked.push(path.replace("docs/../", ""));
         }
     }
 
@@ -49,7 +50,8 @@ fn the_index_links_to_every_page() {
 fn manual_links(line: &str) -> Vec<&str> {
     line.split(|letter: char| !letter.is_alphanumeric() && !"/.#-_".contains(letter))
         .map(|word| word.trim_matches(['.', '/', '#']))
-        .filter(|word| word.starts_with("docs/") && word.contains(".md"))
+        .filter(|word| FOLDERS.iter().any(|folder| word.starts_with(folder)))
+        .filter(|word| word.contains(".md"))
         .collect()
 }
 

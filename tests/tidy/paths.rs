@@ -8,11 +8,9 @@ use crate::repository::{Source, root, sources};
 /// Other pages also name paths in Valkey or in the user's project.
 const DEVELOPER_PAGES: &[&str] = &[
     "CONTRIBUTING.md",
-    "docs/development/extending.md",
-    "docs/development/real-server-design.md",
-    "docs/development/testing.md",
-    "docs/development/architecture.md",
-    "docs/explanation/performance.md",
+    "ARCHITECTURE.md",
+    "DEVELOPMENT.md",
+    "reports/performance.md",
 ];
 
 const FOLDERS: &[&str] = &[

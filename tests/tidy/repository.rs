@@ -75,10 +75,11 @@ pub fn sources(extension: &str) -> Vec<Source> {
     found
 }
 
-/// Returns the README and the pages under `docs/`.
+/// Returns the README, the manual and the guide for operators.
 pub fn manual() -> Vec<Source> {
     let mut pages = sources("md");
-    pages.retain(|page| page.path == "README.md" || page.path.starts_with("docs/"));
+    let places = ["README.md", "docs/", "operators/"];
+    pages.retain(|page| places.iter().any(|place| page.path.starts_with(place)));
     pages
 }
 

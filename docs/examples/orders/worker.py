@@ -1,4 +1,4 @@
-"""An order queue with a failover bug. See docs/how-to/test-your-application.md."""
+"""An order queue with a failover bug. See docs/programs.md."""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-"""A cache in front of PostgreSQL. See docs/how-to/test-your-application.md."""
+"""A cache in front of PostgreSQL. See docs/programs.md."""
 
 import contextlib
 import os

@@ -285,7 +285,7 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
             format!(
                 "{name} sent no request in its control run without faults. {instructions} A web \
                  server needs a load driver in the same command: see \"Test a web server\" in \
-                 docs/how-to/test-your-application.md."
+                 docs/programs.md."
             ),
         )
     } else if is_unsimulated {

@@ -389,7 +389,7 @@ pub(super) const CLUSTER: &[VersionRuleRow] = &[
 
 /// The footnotes of [`CLUSTER`].
 pub(super) const CLUSTER_NOTES: &str = "T is cluster-node-timeout. (*) The server crashes if T is \
-    below 30 ms. (2) Also if only the sender's epoch is newer. See docs/appendix/server-model.md.";
+    below 30 ms. (2) Also if only the sender's epoch is newer. See docs/formats.md#server-model.";
 
 pub(super) fn while_in_progress(version: &Behaviour) -> &'static str {
     if !version.gates.contains(&Gate::StandaloneRedirect) {

@@ -2,8 +2,8 @@
 
 use crate::render::text::format::wrap;
 
-const PAGE: &str = include_str!("../../../docs/symptoms.md");
-pub(super) const PAGE_PATH: &str = "docs/symptoms.md";
+const PAGE: &str = include_str!("../../../operators/symptoms.md");
+pub(super) const PAGE_PATH: &str = "operators/symptoms.md";
 
 const OTHER_WORDINGS: &str = "Other wordings: ";
 
@@ -90,14 +90,14 @@ fn without_links(markdown: &str) -> String {
     let mut text = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
         let base = match piece {
-            _ if piece.starts_with("https:") => "",
+            _ if piece.starts_with("https:") || piece.starts_with("../") => "",
             _ if piece.starts_with('#') => PAGE_PATH,
-            _ => "docs/",
+            _ => "operators/",
         };
         if let Some(bracket) = text.rfind('[') {
             text.remove(bracket);
         }
-        text += &format!(" ({base}{piece}");
+        text += &format!(" ({base}{}", piece.trim_start_matches("../"));
     }
     text
 }
@@ -125,8 +125,8 @@ mod tests {
     #[test]
     fn a_link_keeps_its_target() {
         assert_eq!(
-            without_links("See [`A`](#tilt), [b](procedures.md) or [c](https://c.org)."),
-            "See `A` (docs/symptoms.md#tilt), b (docs/procedures.md) or c (https://c.org)."
+            without_links("See [`A`](#tilt), [b](b.md), [c](../docs/) or [d](https://d.org)."),
+            "See `A` (operators/symptoms.md#tilt), b (operators/b.md), c (docs/) or d (https://d.org)."
         );
     }
 }

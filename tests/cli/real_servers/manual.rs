@@ -1,4 +1,4 @@
-//! The pages of the manual whose examples need real servers. [`crate::manual`] has the rules.
+//! The sections of the manual whose examples need real servers. [`crate::manual`] has the rules.
 
 use std::os::unix::fs::symlink;
 
@@ -6,8 +6,8 @@ use super::server;
 use crate::manual::Reader;
 use crate::program::Lab;
 
-/// Checks a page in a folder like a checkout in which the reader has installed two releases.
-fn check_page(page: &str) {
+/// Checks a section of a page in a folder like a checkout in which the reader has installed two releases.
+fn check_section(page: &str, title: &str) {
     let lab = Lab::empty();
     for version in ["9.0.3", "9.1.0"] {
         // The folder also has `valkey-cli`.
@@ -29,59 +29,71 @@ fn check_page(page: &str) {
         .arg(lab.path(""))
         .status();
     assert!(copied.unwrap().success());
-    Reader::new(lab, Some("valkey-9.1.0/bin")).check_page(page);
+    Reader::new(lab, Some("valkey-9.1.0/bin")).check_section(page, title);
 }
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
-fn page_tutorial() {
-    check_page("docs/tutorial.md");
-}
-
-#[test]
-#[ignore = "needs REBOUND_SERVERS"]
-fn page_scripts() {
-    check_page("docs/reference/scripts.md");
+fn tutorial() {
+    check_section("docs/tutorial.md", "Tutorial");
 }
 
 #[test]
 #[ignore = "slow: needs REBOUND_SERVERS"]
-fn page_rehearse_a_failover() {
-    check_page("docs/how-to/rehearse-a-failover.md");
+fn investigate_a_finding() {
+    check_section("docs/scenarios.md", "Investigate a finding");
 }
 
 #[test]
 #[ignore = "slow: needs REBOUND_SERVERS"]
-fn page_check_against_real_servers() {
-    check_page("docs/explanation/fidelity.md");
-}
-
-#[test]
-#[ignore = "slow: needs REBOUND_SERVERS"]
-fn page_test_your_own_build() {
-    check_page("docs/how-to/test-your-own-build.md");
+fn compare_a_scenario() {
+    check_section("reports/fidelity.md", "Compare a scenario");
 }
 
 #[test]
 #[ignore = "slow: installs valkey-py, and needs REBOUND_SERVERS"]
-fn page_test_your_application() {
-    check_page("docs/how-to/test-your-application.md");
+fn find_a_failover_bug() {
+    check_section("docs/programs.md", "Find and fix a failover bug");
 }
 
 #[test]
 #[ignore = "slow: installs valkey-py, and needs REBOUND_SERVERS"]
-fn page_test_a_client() {
-    check_page("docs/how-to/test-a-client.md");
+fn test_a_client_library() {
+    check_section("docs/programs.md", "Test a client library");
 }
 
 #[test]
 #[ignore = "slow: needs REBOUND_SERVERS"]
-fn page_investigate_a_finding() {
-    check_page("docs/how-to/investigate-a-finding.md");
+fn run_programs_in_a_scenario() {
+    check_section("docs/programs.md", "Run programs in a scenario");
 }
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
-fn page_reproduce_a_flaky_test() {
-    check_page("docs/how-to/reproduce-a-flaky-test.md");
+fn reproduce_a_flaky_test() {
+    check_section("docs/programs.md", "Reproduce a flaky test");
+}
+
+#[test]
+#[ignore = "slow: needs REBOUND_SERVERS"]
+fn find_the_risks() {
+    check_section("docs/deployments.md", "Find and fix the risks");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn run_scripts() {
+    check_section("docs/deployments.md", "Run start and pre-stop scripts");
+}
+
+#[test]
+#[ignore = "slow: needs REBOUND_SERVERS"]
+fn benchmark_the_failovers() {
+    check_section("docs/builds.md", "Benchmark the failovers");
+}
+
+#[test]
+#[ignore = "slow: needs REBOUND_SERVERS"]
+fn search_for_regressions() {
+    check_section("docs/builds.md", "Search for regressions");
 }

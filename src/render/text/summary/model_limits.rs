@@ -1,6 +1,6 @@
 //! Warnings that a run on the model uses something that the model ignores or is known to get wrong.
 //!
-//! Each entry is a difference that can change a verdict. `docs/appendix/server-model.md` has the
+//! Each entry is a difference that can change a verdict. `docs/formats.md#server-model` has the
 //! main ones.
 
 use itertools::Itertools;

@@ -12,7 +12,7 @@ use super::{CheckId, FindingSignature, RunReport};
 use crate::scenario::wire_evidence::StallReason;
 
 /// The cause of a finding, as far as the run's records determine it. Each cause belongs to one
-/// check, whose section of `docs/appendix/check-rules.md` lists it.
+/// check, whose section of `docs/results.md#checks` lists it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Cause {

@@ -49,7 +49,7 @@ const REPLACE_SERVERS: &str = "The client did fetch the slot map, but the server
     wrong. Repeat the test with another release of the server.";
 
 const WITHOUT_RECIPE: &str = "Rebound has no recipe for this client. \
-    docs/how-to/configure-your-client.md lists the settings that any client needs.";
+    docs/programs.md#configure-your-client lists the settings that any client needs.";
 
 /// Returns the symptom under which the scorecard would count a failure of this kind.
 pub fn recipe_symptom(kind: ReasonKind) -> Option<RecipeSymptom> {

@@ -1,4 +1,4 @@
-//! The table of remedies. `docs/development/extending.md` shows how to add a row.
+//! The table of remedies. `DEVELOPMENT.md#add-a-remedy` shows how to add a row.
 
 mod clients;
 mod procedures;

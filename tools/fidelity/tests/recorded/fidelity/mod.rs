@@ -27,7 +27,7 @@ fn render(agreements: &[ModelAgreement]) -> String {
     }
     let mut page = format!(
         "# Agreement with standalone recordings\n\n\
-         Each cell counts the [recordings](../docs/explanation/fidelity.md#recordings) that agree \
+         Each cell counts the [recordings](../reports/fidelity.md#recordings) that agree \
          with the model, out of those made. The tests compare {compared} facts in all and write \
          this page. `8.0.1-deb` is Debian's build, and `unstable` is the development branch of \
          October 2024.\n\n"

@@ -1,4 +1,4 @@
-//! The hazards of `docs/explanation/findings.md` that break a guarantee, and how to recognize them.
+//! The hazards of `reports/hazards.md` that break a guarantee, and how to recognize them.
 
 mod facts;
 #[cfg(test)]
