@@ -38,7 +38,8 @@ class Outcome:
         if not self.outages:
             burst = f" ({self.burst} at once)" if self.burst else ""
             dials = "1 dial" if self.connections == 1 else f"{self.connections} dials"
-            parts.append(f"{self.failed_calls} failed, {dials}{burst}")
+            failed = f"{self.failed_calls} failed, " if self.failed_calls else ""
+            parts.append(f"{failed}{dials}{burst}")
         return "; ".join(parts) or f"{max(self.outages.values()):.1f} s"
 
 

@@ -67,7 +67,7 @@ def summary(libraries: list[Library], lookup: Lookup) -> str:
             with_recipe += f"; **fails {regressions} that the defaults survive**"
 
         rows.append([
-            f"[{library.label}](../sim/jobs/recipes/recipes/{library.recipe})",
+            link_recipe(library),
             score([is_harmless(cell, lookup) for cell in healthy]),
             describe_bounds(library),
             score([survives(cell, lookup) for cell in defaults]),
@@ -79,6 +79,10 @@ def summary(libraries: list[Library], lookup: Lookup) -> str:
         "With the recipe",
     ]
     return table(headings, rows)
+
+
+def link_recipe(library: Library) -> str:
+    return f"[{library.label}](../sim/jobs/recipes/recipes/{library.recipe})"
 
 
 def survives(cell: Cell, lookup: Lookup) -> bool | None:
@@ -117,20 +121,19 @@ def describe_bounds(library: Library) -> str:
 
 
 def section(library: Library, lookup: Lookup) -> str:
-    paragraphs = [f"## {library.label}"]
-    header = library.header
-    for field in header.find("Subscription") + header.find("Limit"):
-        label = f"{field.name} ({', '.join(field.scope)})" if field.scope else field.name
-        paragraphs.append(f"**{label}:** {field.text}")
+    paragraphs = [f"## {link_recipe(library)}"]
     if set(library.workloads) != set(WORKLOADS):
         paragraphs.append(f"Workloads: {', '.join(library.workloads)}.")
 
     planned = list_cells([library], 1)
     rows = []
+    uneventful = []
     unmeasured = []
     for case in dict.fromkeys(cell.case for cell in planned):
         cells = [Cell(library, mode, case, "recipe") for mode in library.modes]
-        if any(lookup(cell) for cell in planned if cell.case == case):
+        if all(is_uneventful(cell, lookup) for cell in cells if cell in planned):
+            uneventful.append(f"`{case}`")
+        elif any(lookup(cell) for cell in planned if cell.case == case):
             texts = [describe_pair(cell, lookup) if cell in planned else "" for cell in cells]
             rows.append([case, *texts])
         else:
@@ -139,9 +142,21 @@ def section(library: Library, lookup: Lookup) -> str:
     if rows:
         headings = [f"`{mode}`" for mode in library.modes]
         paragraphs.append(table(["Case", *headings], rows))
+    if uneventful:
+        paragraphs.append(f"Equal and harmless: {', '.join(uneventful)}.")
     if unmeasured:
         paragraphs.append(f"Not measured: {', '.join(unmeasured)}.")
     return "\n\n".join(paragraphs)
+
+
+def is_uneventful(cell: Cell, lookup: Lookup) -> bool:
+    """Returns whether a case without a failover has equal results in which nothing failed."""
+    outcome = lookup(cell)
+    if outcome is None or cell.case not in HEALTHY:
+        return False
+
+    has_harm = bool(outcome.failures or outcome.failed_calls)
+    return not has_harm and outcome == lookup(replace(cell, settings="defaults"))
 
 
 def describe_pair(cell: Cell, lookup: Lookup) -> str:

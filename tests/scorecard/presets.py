@@ -155,12 +155,17 @@ def compare(rebound: Path, modes: Json, policies: dict[str, Json]) -> dict[str, 
 
 def render(by_preset: dict[str, list[Comparison]]) -> str:
     rows = []
+    agreeing = []
     by_settings: dict[str, list[Comparison]] = defaultdict(list)
     for name, cases in by_preset.items():
         by_settings["Recipe" if name.endswith(WITH_OPTIONS) else "Defaults"] += cases
         better = [str(case) for case in cases if case.is_optimistic]
         worse = [str(case) for case in cases if not case.agrees and not case.is_optimistic]
-        rows.append([f"`{name}`", agreement(cases), ", ".join(better), ", ".join(worse)])
+        if better or worse:
+            rows.append([f"`{name}`", agreement(cases), ", ".join(better), ", ".join(worse)])
+        else:
+            agreeing.append(f"`{name}`")
+    rows.append([", ".join(agreeing), "All", "", ""])
 
     totals = []
     for settings, cases in by_settings.items():

@@ -60,13 +60,14 @@ fn names<'a>(sources: &'a [Source], folder: &str, extension: &str) -> BTreeSet<&
     names
 }
 
-/// Compares the rows of the library page with the scenario files.
+/// Compares the library page with the scenario files. Each scenario begins a row or a line.
 fn library(page: &str, files: &BTreeSet<&str>) -> Vec<Complaint> {
     let mut complaints = Vec::new();
     let mut rows = BTreeSet::new();
     for (number, line) in page.lines().enumerate() {
         let Some(name) = line
-            .strip_prefix("| [`")
+            .trim_start_matches("| ")
+            .strip_prefix("[`")
             .and_then(|row| row.split('`').next())
         else {
             continue;
@@ -93,7 +94,7 @@ fn library(page: &str, files: &BTreeSet<&str>) -> Vec<Complaint> {
 
 #[test]
 fn a_scenario_without_a_row_and_a_row_without_a_scenario_are_seen() {
-    let page = "| scenario | what |\n|---|---|\n| [`a`](a) | x |\n| [`b`](b) | y |\n";
+    let page = "| scenario | what |\n|---|---|\n| [`a`](a) | x |\n[`b`](b).\n";
     assert!(library(page, &BTreeSet::from(["a", "b"])).is_empty());
     let found = library(page, &BTreeSet::from(["a", "c"]));
     let found: Vec<String> = found.iter().map(Complaint::to_string).collect();

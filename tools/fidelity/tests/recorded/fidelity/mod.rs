@@ -12,36 +12,26 @@ use confirmed::ExistingEvidence;
 
 const REPORT: &str = "reports/recordings.md";
 
-/// Renders the report, with a row for each script and a column for each server.
+/// Renders the report, with a row for each server.
 fn render(agreements: &[ModelAgreement]) -> String {
-    let labels: BTreeSet<&str> = agreements.iter().map(|a| &*a.label).collect();
-    let mut scripts: BTreeMap<String, BTreeMap<&str, (u32, u32)>> = BTreeMap::new();
-    let mut compared = 0;
+    let mut servers: BTreeMap<&str, Vec<&ModelAgreement>> = BTreeMap::new();
     for agreement in agreements {
-        let script = format!("{}-{}", agreement.scenario, agreement.variant);
-        let cell = scripts.entry(script).or_default();
-        let (agree, runs) = cell.entry(&agreement.label).or_default();
-        *agree += u32::from(agreement.agrees());
-        *runs += 1;
-        compared += u64::from(agreement.compared());
+        servers.entry(&agreement.label).or_default().push(agreement);
     }
+
+    let compared: u32 = agreements.iter().map(|a| a.compared()).sum();
     let mut page = format!(
         "# Agreement with standalone recordings\n\n\
-         Each cell counts the [recordings](../reports/fidelity.md#recordings) that agree \
-         with the model, out of those made. The tests compare {compared} facts in all and write \
-         this page. `8.0.1-deb` is Debian's build, and `unstable` is the development branch of \
-         October 2024.\n\n"
+         The tests compare {compared} facts of the [recordings](fidelity.md#recordings) with the \
+         model, and write this page. `8.0.1-deb` is Debian's build, and `unstable` is the \
+         development branch of October 2024.\n\n\
+         | Server | Scripts | Recordings that agree |\n|---|--:|--:|\n"
     );
-    let heads: Vec<_> = labels.iter().map(|label| format!(" {label} |")).collect();
-    let _ = writeln!(page, "| Script |{}", heads.concat());
-    let _ = writeln!(page, "|---|{}", "---|".repeat(labels.len()));
-    for (script, by_label) in &scripts {
-        let cell = |label| match by_label.get(label) {
-            Some((agree, runs)) => format!(" {agree}/{runs} |"),
-            None => " |".to_owned(),
-        };
-        let cells: Vec<_> = labels.iter().map(|label| cell(*label)).collect();
-        let _ = writeln!(page, "| `{script}` |{}", cells.concat());
+    for (server, recorded) in &servers {
+        let scripts: BTreeSet<_> = recorded.iter().map(|a| (&a.scenario, &a.variant)).collect();
+        let agreeing = recorded.iter().filter(|a| a.agrees()).count();
+        let share = format!("{agreeing} of {}", recorded.len());
+        let _ = writeln!(page, "| {server} | {} | {share} |", scripts.len());
     }
     page
 }
