@@ -1,6 +1,6 @@
 //! The phases of outages in generated scenarios.
 
-use rebound_batch::explain::{OutagePhaseCause, run_with_phases};
+use rebound_batch::explain::{OutagePhaseCause, WorstOutages, run_with_phases};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::scenario::parse;
 
@@ -49,4 +49,33 @@ fn phases_cover_each_outage_and_under_five_percent_are_unexplained() {
     println!("{unexplained} of {total} ns are unexplained, and {idle} are idle");
     // Idle time that no failure accounts for explains nothing either.
     assert!((unexplained + idle) * 20 < total);
+}
+
+#[test]
+fn outages_that_are_too_brief_to_show_need_no_second_run() {
+    let text = r#"
+name: reshard
+version: "9.1"
+cluster: {shards: 3, replicas: 1}
+clients: [{name: app, count: 10, library: valkey-go-cluster, workload: {keys: 1000}}]
+timeline: [{at: 1s, do: {reshard: {from: shard-0-0, to: shard-1-0, slots: ["0-499"]}}}]
+"#;
+    let plan = parse(text, "reshard.yaml").unwrap();
+    let version = plan.version;
+    let case = RunSpec::new(plan.into(), version, 1);
+    let mut worst = WorstOutages::new(&case.plan, None);
+    let report = case.run(&mut worst).unwrap();
+    let longest_ns = report.harm.as_ref().unwrap().outage_ns;
+
+    worst.ignore_if_brief(&report, longest_ns);
+    assert!(worst.needs_second_run(&report));
+
+    // The second run also finds the redirects behind errors.
+    let mut with_errors = report.clone();
+    with_errors.errors.insert("REDIRECT".to_owned(), 1);
+    worst.ignore_if_brief(&with_errors, longest_ns + 1);
+    assert!(worst.needs_second_run(&with_errors));
+
+    worst.ignore_if_brief(&report, longest_ns + 1);
+    assert!(!worst.needs_second_run(&report));
 }

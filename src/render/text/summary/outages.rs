@@ -15,7 +15,7 @@ use crate::render::text::format::{count, short_span};
 use crate::render::text::summary::{Abbreviations, short_time};
 
 /// A shorter outage is left to the figures.
-const MIN_EXPLAINED_NS: u64 = 20_000_000;
+pub const MIN_EXPLAINED_NS: u64 = 20_000_000;
 
 /// After a shorter silence at the end of a run, a client may merely have been between two requests.
 const STOPPED_TRYING_NS: u64 = 5_000_000_000;

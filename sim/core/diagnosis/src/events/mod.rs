@@ -144,7 +144,7 @@ impl ClientOutage {
     }
 
     /// Returns the period until the client was next served, or else until the end of the run.
-    pub(crate) fn including_silence(&self) -> ClientOutage {
+    pub fn including_silence(&self) -> ClientOutage {
         let Some(silence) = self.silence else {
             return *self;
         };

@@ -60,6 +60,22 @@ impl<'a> WorstOutages<'a> {
         self.worst.is_empty()
     }
 
+    /// Forgets the outages if all were shorter than `least_ns`, and the run had neither a finding nor
+    /// an error to explain. That saves the second run.
+    pub fn ignore_if_brief(&mut self, report: &RunReport, least_ns: u64) {
+        let is_brief = |outage: &ClientOutage| {
+            // An outage whose end the run does not show may have lasted through its client's silence.
+            let whole = outage.including_silence();
+            let shown = if whole.has_ended { outage } else { &whole };
+            shown.length().0 < least_ns
+        };
+
+        let is_calm = report.findings.is_empty() && report.errors.is_empty();
+        if is_calm && self.worst.values().all(is_brief) {
+            self.worst.clear();
+        }
+    }
+
     /// Returns whether [`RunExplanation::new`] repeats the run, and so verifies it.
     pub fn needs_second_run(&self, report: &RunReport) -> bool {
         !self.is_empty() || report.findings.iter().any(origins::is_about_state)
