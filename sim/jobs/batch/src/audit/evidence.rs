@@ -1,6 +1,7 @@
 //! The examination of a difference between two builds: its confirmation on further seeds, the
 //! shrinking of its scenario, and the log lines that go with it.
 
+use std::cell::Cell;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
@@ -31,6 +32,9 @@ const MAX_SEEDS: u64 = 48;
 
 /// The most candidates that are run to shrink a scenario.
 const SHRINK_TRIES: u32 = 50;
+
+/// A candidate may have twice the events of the smallest scenario so far, and this many more.
+const SPARE_EVENTS: u64 = 2_000;
 
 /// A count of seeds by the build that was worse.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -179,6 +183,25 @@ pub(super) fn execute(
         Err(error) => return Err(error),
     };
     Ok(RunOutcome::with_history(plan, report, history))
+}
+
+/// Like [`execute`], but returns `None` for a run that needs more than `max_events`, unless the
+/// scenario's own budget stops it first.
+fn execute_within(
+    plan: &Arc<Plan>,
+    build: &'static Behaviour,
+    seed: u64,
+    max_events: u64,
+) -> Result<Option<RunOutcome>, Error> {
+    if max_events >= plan.limits.max_events {
+        return execute(plan, build, seed).map(Some);
+    }
+
+    let mut limited = Plan::clone(plan);
+    limited.limits.max_events = max_events;
+    let outcome = execute(&Arc::new(limited), build, seed)?;
+    let is_whole = outcome.report().is_some_and(|run| run.stopped.is_none());
+    Ok(is_whole.then_some(outcome))
 }
 
 /// Returns the title of the known hazard that an audit would name for a run on real servers. Only a
@@ -351,16 +374,31 @@ impl BuildPair<'_> {
         let limits = |scenario: &Value| [scenario["phases"].clone(), scenario["budget"].clone()];
         let original = limits(&scenario);
 
+        // A candidate that has lost a password, say, would spend the whole budget on retries.
+        let smallest_events = Cell::new(u64::MAX);
+
         let reproduces = |smaller: &Value| -> Result<bool, Error> {
             if stop.is_set() || limits(smaller) != original {
                 return Ok(false);
             }
             let plan = load(smaller, "smaller.json")?;
-            for seed in seeds {
-                if !self.shows_symptom(&plan, symptom, *seed)? {
+            let doubled = smallest_events.get().saturating_mul(2);
+            let max_events = doubled.saturating_add(SPARE_EVENTS);
+
+            let mut events = 0;
+            for &seed in seeds {
+                let ours = execute_within(&plan, self.suspected, seed, max_events)?;
+                let Some(ours) = ours.filter(|run| run.may_be_worse(symptom)) else {
+                    return Ok(false);
+                };
+                if let Some(other) = self.other
+                    && !ours.is_worse(symptom, &execute(&plan, other, seed)?)
+                {
                     return Ok(false);
                 }
+                events = events.max(ours.report().map_or(u64::MAX, |run| run.events));
             }
+            smallest_events.set(events);
             Ok(true)
         };
 
@@ -371,15 +409,6 @@ impl BuildPair<'_> {
         };
         let scenario = setup::without_unneeded_groups(scenario, reproduces)?;
         rebound_generate::smallest(scenario, SHRINK_TRIES, reproduces)
-    }
-
-    fn shows_symptom(&self, plan: &Arc<Plan>, symptom: &Symptom, seed: u64) -> Result<bool, Error> {
-        let ours = execute(plan, self.suspected, seed)?;
-        Ok(ours.may_be_worse(symptom)
-            && match self.other {
-                Some(other) => ours.is_worse(symptom, &execute(plan, other, seed)?),
-                None => true,
-            })
     }
 
     /// Repeats a run. Returns the parts of the evidence that describe the symptom in it.
@@ -483,6 +512,25 @@ mod tests {
             seeds.is_significant(symptom.is_severe())
         };
         (0..2_000).filter(confirms).count()
+    }
+
+    #[test]
+    fn a_candidate_with_too_many_events_has_no_outcome() {
+        let events_within = |budget: u64, max_events| {
+            let scenario = json!({
+                "name": "s", "nodes": [{"name": "a"}], "clients": [{"name": "app", "count": 1}],
+                "budget": {"max_events": budget},
+            });
+            let plan = load(&scenario, "s.json").unwrap();
+            let outcome = execute_within(&plan, plan.version, 1, max_events).unwrap()?;
+            Some(outcome.report().unwrap().events)
+        };
+
+        let events = events_within(60_000, u64::MAX).unwrap();
+        assert_eq!(events_within(60_000, 2 * events), Some(events));
+        assert_eq!(events_within(60_000, events / 2), None);
+        // A symptom may need a run that the scenario's own budget stops.
+        assert_eq!(events_within(events / 2, events), Some(events / 2));
     }
 
     #[test]

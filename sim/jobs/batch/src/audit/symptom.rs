@@ -330,9 +330,13 @@ impl RunOutcome {
         self.report.as_ref().err().map(String::as_str)
     }
 
+    pub(super) fn report(&self) -> Option<&RunReport> {
+        self.report.as_ref().ok()
+    }
+
     /// Returns the time at which the run ended, if it has a result.
     pub(super) fn end(&self) -> Option<Time> {
-        Some(Time(self.report.as_ref().ok()?.virtual_ns))
+        Some(Time(self.report()?.virtual_ns))
     }
 
     pub(super) fn compare_replies<'a>(&'a self, other: &'a RunOutcome) -> ReplyComparison<'a> {
