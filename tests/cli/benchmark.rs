@@ -113,7 +113,14 @@ fn a_result_without_a_difference_says_what_it_could_have_seen() {
         "{many}"
     );
     assert!(many.contains("unknown whether the runs executed"), "{many}");
-    assert!(text(&lab, &format!("{alike} --max-time 0"), 0).starts_with("Too few seeds"));
+    assert!(text(&lab, &format!("{alike} --max-time 0"), 3).starts_with("Too few seeds"));
+}
+
+#[test]
+fn a_slowdown_in_too_few_seeds_is_inconclusive() {
+    let options = "--versions 9.1,8.0.1 --failover frozen-primary --seeds 6";
+    let text = text(&Lab::empty(), options, 3);
+    assert!(text.contains("inconclusive in 1 failover"), "{text}");
 }
 
 #[test]
@@ -292,7 +299,7 @@ fn a_case_and_a_scenario_file_both_show_the_lack_of_a_patch() {
 #[test]
 fn two_builds_that_both_lack_a_fix_pass_only_beside_a_failover_that_was_compared() {
     let lab = Lab::empty();
-    let options = format!("{PAIR} --failover stale-epoch --seeds 2");
+    let options = format!("{PAIR} --failover stale-epoch --seeds 9");
 
     let alone = text(&lab, &options, 3);
     assert!(
@@ -415,7 +422,7 @@ pub fn check_action(baseline: &str, server: &str) {
         ("command", "compare"),
         ("baseline", baseline),
         ("server", server),
-        ("seeds", "0..1"),
+        ("seeds", "0..8"),
         ("options", "--failover=standalone/planned"),
     ];
     let lab = Lab::empty();
@@ -427,7 +434,8 @@ pub fn check_action(baseline: &str, server: &str) {
     );
 
     // One seed cannot show that a limit holds.
-    let (code, printed) = act(&lab, &[&inputs[..], &[("max-regression", "1s")]].concat());
+    let limited = [("seeds", "0..1"), inputs[4], ("max-regression", "1s")];
+    let (code, printed) = act(&lab, &[&inputs[..3], &limited].concat());
     assert!(code == 3 && printed.contains("undecided"), "{printed}");
 
     let (code, printed) = act(

@@ -59,7 +59,7 @@ fn a_node_that_returns_without_its_identity_does_not_hide_the_recovery() {
     let text = text(
         &lab,
         &format!("{server} {server} --failover s.yaml --seeds 1"),
-        0,
+        3,
     );
     assert!(text.contains("equal in 1 seed"), "{text}");
 }
@@ -94,7 +94,7 @@ fn a_development_build_without_a_newer_setting_starts() {
     symlink(release.with_file_name("../lib"), lab.path("lib")).unwrap();
 
     let options = "--versions 9.1 --server bin/old --failover cluster/planned --seeds 1";
-    let text = text(&lab, options, 0);
+    let text = text(&lab, options, 3);
     assert!(text.contains("valkey-255.255"), "{text}");
 }
 
@@ -117,7 +117,7 @@ fn a_patch_of_which_no_line_ran_does_not_pass_in_any_format() {
         let hunks = hunks.collect::<Vec<_>>().concat();
         lab.write("p.diff", &format!("--- a/fake.c\n+++ b/fake.c\n{hunks}"));
         lab.shell(&format!(
-            "rebound compare s.yaml --versions 9.1 --server {} --seeds 1 --diff p.diff {options}",
+            "rebound compare s.yaml --versions 9.1 --server {} --seeds 8 --diff p.diff {options}",
             server.display()
         ))
     };
@@ -155,7 +155,7 @@ fn a_patch_of_which_no_line_ran_does_not_pass_in_any_format() {
     );
     let against = |patched: &std::path::Path| {
         let (old, new) = (server.display(), patched.display());
-        format!("s.yaml --server {old} --server {new} --seeds 1 --diff p.diff")
+        format!("s.yaml --server {old} --server {new} --seeds 8 --diff p.diff")
     };
     let same = lab.shell(&format!("rebound compare {}", against(&server)));
     assert!(same.stderr.contains("the same build"), "{}", same.stderr);

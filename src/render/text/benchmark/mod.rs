@@ -66,10 +66,11 @@ fn figures(row: &BenchmarkRow) -> [String; 7] {
 pub fn is_notable(row: &BenchmarkRow) -> bool {
     let result = &row.result;
     let has_changed = !result.differences.is_empty()
-        || result.likely_change.is_some()
-        || result.tail.is_some()
+        || result.has_open_change()
         || result.phases.iter().any(|part| part.mean.is_significant());
-    !result.runs.is_empty() && (has_changed || row.check != RegressionCheck::Passed)
+    // A row that merely lacks seeds has nothing to explain.
+    let has_doubt = row.check != RegressionCheck::Passed && row.verdict != CaseVerdict::Open;
+    !result.runs.is_empty() && (has_changed || has_doubt)
 }
 
 fn result_cell(row: &BenchmarkRow) -> String {
@@ -117,12 +118,8 @@ fn result_cell(row: &BenchmarkRow) -> String {
 /// An unchanged row has no rank, so it comes after the gains.
 fn rank(row: &BenchmarkRow) -> Option<TrialResult> {
     let has_loss = row.result.differences.iter().any(BuildDifference::is_worse);
-    let may_be_slower = row
-        .result
-        .likely_change
-        .is_some_and(|likely| likely.is_worse());
-    let is_doubtful =
-        may_be_slower || matches!(row.verdict, CaseVerdict::Mixed | CaseVerdict::Inconclusive);
+    let is_doubtful = row.result.may_be_slower()
+        || matches!(row.verdict, CaseVerdict::Mixed | CaseVerdict::Inconclusive);
 
     if has_loss || row.check == RegressionCheck::Failed {
         Some(TrialResult::Failed)

@@ -9,8 +9,7 @@ use rebound_trial::benchmark::BenchmarkMeasure::{
     Bounces, LongDelay, LostWrites, NoRecovery, Outage, Pause,
 };
 use rebound_trial::benchmark::{
-    BenchmarkRun, BuildDifference, CaseVerdict, FailoverPhase, LONG_DELAY, MeanChange,
-    RegressionCheck,
+    BenchmarkRun, BuildDifference, FailoverPhase, LONG_DELAY, MeanChange, RegressionCheck,
 };
 
 use super::reach;
@@ -195,11 +194,8 @@ fn without_difference(rows: &[BenchmarkRow]) -> String {
         .filter_map(|row| row.result.resolution_ns())
         .collect_vec();
 
-    if rows.iter().any(|row| {
-        row.result.suspicion.is_some()
-            || row.result.likely_change.is_some()
-            || row.result.tail.is_some()
-    }) {
+    let mut results = rows.iter().map(|row| &row.result);
+    if results.any(|result| result.suspicion.is_some() || result.has_open_change()) {
         "No difference is confirmed.".to_owned()
     } else if let Some(&coarsest) = resolutions.iter().max() {
         format!(
@@ -261,9 +257,6 @@ fn of_exit_code(rows: &[BenchmarkRow]) -> Option<String> {
     let worst = rows.iter().map(|row| row.check).max()?;
     let decisive = rows.iter().filter(|row| row.check == worst);
     let names = decisive.clone().map(|row| &row.case).join(", ");
-    let inconclusive = decisive
-        .filter(|row| row.verdict == CaseVerdict::Inconclusive || !row.result.is_measured())
-        .count();
 
     Some(match (worst, rows[0].result.criteria.max_regression) {
         (RegressionCheck::Passed, _) => return None,
@@ -276,13 +269,10 @@ fn of_exit_code(rows: &[BenchmarkRow]) -> Option<String> {
         (RegressionCheck::Undecided, Some(limit)) => {
             format!("--max-regression {limit} is undecided in {names}.")
         }
-        (RegressionCheck::Undecided, None) if inconclusive > 0 => format!(
+        (RegressionCheck::Undecided, None) => format!(
             "The result is inconclusive in {}.",
-            count(inconclusive as u64, "failover")
+            count(decisive.count() as u64, "failover")
         ),
-        (RegressionCheck::Undecided, None) => {
-            format!("The new harm in {names} may be chance, and needs more seeds.")
-        }
     })
 }
 

@@ -256,6 +256,21 @@ fn a_limit_passes_only_a_change_that_is_known_to_be_within_it() {
 }
 
 #[test]
+fn without_a_limit_a_case_passes_only_if_a_slowdown_could_have_shown_and_none_is_in_sight() {
+    for (entries, expected) in [
+        (&[(2, 3000, 3000)][..], Undecided),
+        (&[(8, 3000, 3000)], Passed),
+        (&[(6, 3000, 7000)], Undecided),
+        (&[(5, 3000, 2000), (5, 3000, 9000)], Undecided),
+        (&[(5, 3000, 2600), (5, 3000, 3600)], Passed),
+        (&[(2, -70000, 3000)], Passed),
+    ] {
+        let check = compare(&repeated(entries), None).check();
+        assert_eq!(check, expected, "{entries:?}");
+    }
+}
+
+#[test]
 fn a_figure_that_was_not_observed_is_unknown() {
     let stuck = BenchmarkSample {
         lost_writes: None,

@@ -1,12 +1,15 @@
 //! The verdict of a case, its check against `--max-regression`, and its need for further seeds.
 
+use rebound_diagnosis::harm_change::HarmChange;
 use rebound_engine::Duration;
+use rebound_scenario::results::Harm;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::comparison::{CaseComparison, WEAK_EVIDENCE};
 use super::difference::BenchmarkMeasure::{LongDelay, Outage, Pause};
 use super::difference::{BuildDifference, NEGLIGIBLE};
+use super::sign_test::evidence;
 
 /// This many seeds show an event of one run in twenty, and so the tail, with a probability of 95%.
 const TAIL_SEEDS: usize = 60;
@@ -65,7 +68,7 @@ impl CaseComparison {
 
         if self.differences.is_empty() {
             return match self.resolution_ns() {
-                Some(_) if self.likely_change.is_some() || self.tail.is_some() => CaseVerdict::Open,
+                Some(_) if self.has_open_change() => CaseVerdict::Open,
                 Some(_) => CaseVerdict::Unchanged,
                 None if self.has_any_recovery() => CaseVerdict::Open,
                 None => CaseVerdict::NeitherRecovers,
@@ -96,6 +99,21 @@ impl CaseComparison {
         } else {
             CaseVerdict::Mixed
         }
+    }
+
+    /// Returns whether the mean or the tail has moved, in a direction that further seeds may confirm.
+    pub fn has_open_change(&self) -> bool {
+        self.likely_change.is_some() || self.tail.is_some() || self.may_be_slower()
+    }
+
+    /// Returns whether a slowdown is likely, or the mean outage has clearly grown in these seeds.
+    pub fn may_be_slower(&self) -> bool {
+        let change = self.mean_outage.and_then(|mean| {
+            let [old, new] = mean.means_ns.map(i64::unsigned_abs);
+            HarmChange::of_figures(Harm::LongOutage, old, new)
+        });
+        change.is_some_and(|change| change.is_regression())
+            || self.likely_change.is_some_and(|likely| likely.is_worse())
     }
 
     /// Judges the second build by its confirmed losses. `--max-regression` tolerates only a slowdown.
@@ -130,8 +148,13 @@ impl CaseComparison {
             (self.mean_outage).is_some_and(|mean| mean.is_within(limit.max(self.criteria.pace)));
         let is_pause_bounded =
             (self.mean_pause).is_none_or(|mean| mean.is_within(limit.max(NEGLIGIBLE)));
-        let is_bounded =
-            self.criteria.max_regression.is_none() || (is_outage_bounded && is_pause_bounded);
+        // Without one, it claims that some test could have shown a slowdown, and that none is in sight.
+        let has_enough_seeds = self.resolution_ns().is_some()
+            || evidence(self.measured_seeds, 0) >= self.criteria.required;
+        let is_bounded = match self.criteria.max_regression {
+            Some(_) => is_outage_bounded && is_pause_bounded,
+            None => has_enough_seeds && !self.may_be_slower(),
+        };
         // Nothing is slower than a baseline that never recovers.
         let lacks_baseline = self
             .builds
