@@ -278,3 +278,19 @@ fn a_seed_is_kept_while_the_user_holds_a_lock_on_its_folder() {
         "regressions.json\ns.yaml\n"
     );
 }
+
+#[test]
+fn a_copy_takes_the_place_of_the_built_in_scenario_whose_seed_was_kept() {
+    let lab = Lab::empty();
+    let keep = "rebound check clean-failover --keep --seed 1 --version 8.0.1 -j 1";
+    assert_eq!(lab.shell(keep).code, 0);
+
+    let copy = LOOP.replace("END", "1500ms");
+    lab.write("scenarios/clean-failover.yaml", &copy);
+    let ended = lab.shell("rebound check -j 1");
+    assert_eq!(ended.code, 1, "{}", ended.stdout);
+
+    assert_eq!(lab.shell(keep).code, 0);
+    assert_eq!(lab.read(FILE).matches("\"scenario\": ").count(), 1);
+    assert_eq!(lab.shell("rebound check -j 1").code, 0);
+}

@@ -364,6 +364,14 @@ fn the_advice_to_use_real_servers_removes_the_rule() {
         "{advice}"
     );
     assert!(text("--set rule=none").contains("with --server PATH."));
+
+    let lab = pair(json!({
+        "rule": "hand-over: hold",
+        "timeline": [{"at": "1s", "do": {"send": {"node": "old", "run": ["PING"]}}}],
+        "expect": [{"verdict": "clean"}],
+    }));
+    let (_, skipped) = rebound(&lab, "check pair.json");
+    assert!(skipped.contains("--set rule=none"), "{skipped}");
 }
 
 #[test]

@@ -102,7 +102,8 @@ impl Trial {
         if self.version.binaries().is_none()
             && let Some(why) = why_real_servers(&self.plan)
         {
-            return Some(format!("It needs --server, because {why}."));
+            let options = self.plan.server_options();
+            return Some(format!("It needs {options}, because {why}."));
         }
         if self.plan.lacks_binary(self.version) {
             return Some("It needs --server once for each version.".to_owned());

@@ -7,7 +7,9 @@ use rebound_engine::Schedule;
 use rebound_sim::results::{
     CheckId, CheckOutcome, FindingIdentity, MODEL, RunHarm, RunReport, Verdict,
 };
-use rebound_sim::scenario::{Plan, ScenarioOverride, quoted, shell_word, version_named};
+use rebound_sim::scenario::{
+    Plan, SCENARIO_EXTENSIONS, ScenarioOverride, quoted, shell_word, version_named,
+};
 use rebound_sim::valkey::{Architecture, Behaviour};
 use rebound_trial::figures::FailoverFigures;
 use schemars::JsonSchema;
@@ -324,9 +326,18 @@ impl RegressionEntry {
         }
     }
 
+    /// Returns the scenario's file, which may be missing. As on the command line, a copy of a built-in
+    /// scenario takes its place.
+    pub(super) fn scenario_file(&self, folder: &Path) -> PathBuf {
+        let named = folder.join(&self.scenario);
+        let copies = SCENARIO_EXTENSIONS.map(|extension| named.with_added_extension(extension));
+        let mut candidates = std::iter::once(named.clone()).chain(copies);
+        candidates.find(|file| file.is_file()).unwrap_or(named)
+    }
+
     /// Returns whether this entry of the file in `folder` names `scenario`.
     pub(crate) fn has_scenario(&self, folder: &Path, scenario: &Path) -> bool {
-        files::are_same(&folder.join(&self.scenario), scenario)
+        files::are_same(&self.scenario_file(folder), scenario)
             || self.scenario == scenario_reference(folder, scenario)
     }
 

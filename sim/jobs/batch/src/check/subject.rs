@@ -54,12 +54,12 @@ impl CheckSubject {
         !self.scenarios.is_empty() && !self.seeds_to_keep.is_empty()
     }
 
-    /// Loads the built-in scenario `name`, unless `folder` has a file of that name.
-    pub(super) fn load_built_in(&self, folder: &Path, name: &Path) -> Option<Arc<Plan>> {
+    /// Loads the built-in scenario `name`, unless the `file` that would replace it exists.
+    pub(super) fn load_built_in(&self, name: &Path, file: &Path) -> Option<Arc<Plan>> {
         let (name, text) = self
             .built_in
             .iter()
-            .find(|(own, _)| name == Path::new(own) && !folder.join(name).is_file())?;
+            .find(|(own, _)| name == Path::new(own) && !file.is_file())?;
         parse(text, name).ok().map(Arc::new)
     }
 
@@ -81,7 +81,8 @@ impl CheckSubject {
     /// Returns the reason why this software cannot run `plan`, if there is one.
     pub(super) fn obstacle(&self, plan: &Plan) -> Option<String> {
         if self.servers.is_none() && plan.needs_real_servers().is_some() {
-            return Some("the model cannot run the scenario; pass --server PATH".to_owned());
+            let options = plan.server_options();
+            return Some(format!("the model cannot run the scenario; pass {options}"));
         }
 
         if self.servers.map_or(0, Behaviour::shared_builds) > 1 && !plan.changes_versions() {

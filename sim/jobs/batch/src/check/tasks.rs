@@ -218,7 +218,7 @@ fn regression_tasks<'e>(
     let mut plans = BTreeMap::new();
     let mut items = Vec::new();
     for (number, regression) in regressions {
-        let path = folder.join(&regression.scenario);
+        let path = regression.scenario_file(folder);
         let is_selected = subject.scenarios.is_empty()
             || files
                 .iter()
@@ -238,10 +238,8 @@ fn regression_tasks<'e>(
         };
 
         let load_plan = || {
-            let loaded = match subject.load_built_in(folder, regression.scenario.as_ref()) {
-                Some(plan) => Ok(plan),
-                None => load_scenario(&path),
-            };
+            let built_in = subject.load_built_in(regression.scenario.as_ref(), &path);
+            let loaded = built_in.map_or_else(|| load_scenario(&path), Ok);
             let plan = loaded.map_err(|(location, error)| {
                 if files.contains(&path) {
                     (location, error)
@@ -311,7 +309,7 @@ fn expectation_tasks(
     subject: &CheckSubject,
     problems: &mut InputFileErrors,
 ) -> Option<ScenarioTasks> {
-    let built_in = subject.load_built_in(Path::new("."), path);
+    let built_in = subject.load_built_in(path, path);
     let plan = match built_in.map_or_else(|| load_with_all_errors(path).map(Arc::new), Ok) {
         Ok(plan) => plan,
         Err(errors) => {
