@@ -6,6 +6,7 @@ use rebound_batch::Error;
 use rebound_batch::program_test::{
     self, TestError, TestOptions, TestProgress, TestReport, TestResult,
 };
+use rebound_trial::judge::AcceptedFailure;
 
 use super::ProgressBarUpdater;
 use super::minutely::MinutelyLines;
@@ -18,6 +19,7 @@ use crate::render::text::suite;
 pub fn test(
     options: &TestOptions,
     earlier: &[TestReport],
+    accepted: &[AcceptedFailure],
     out: &Output,
 ) -> Result<Result<TestResult, TestError>, Failure> {
     interrupts::enable_prompt_stop()?;
@@ -33,9 +35,10 @@ pub fn test(
 
         // The table follows the last run at once.
         if runs.done < runs.total && !out.quiet() {
-            for (program, row) in &progress.changed_rows {
+            for (program, mut row) in progress.changed_rows.iter().cloned() {
+                row.accept(accepted);
                 let program = (options.programs.len() > 1).then_some(program.as_str());
-                bar.suspend(|| print_message(&suite::progress_line(program, row)));
+                bar.suspend(|| print_message(&suite::progress_line(program, &row)));
             }
         }
 

@@ -112,7 +112,16 @@ fn ci_formats_report_the_status_of_findings() {
             "{text}"
         );
     }
-    let [_, _, sarif, _] = sweep("8.0.0-rc1", "one");
+    let [annotations, junit, _, _] = sweep("8.0.0-rc1", "two");
+    assert!(annotations.contains("::error") && junit.contains("<failure"));
+
+    // The job passes, so no format may fail it.
+    let [annotations, junit, sarif, _] = sweep("8.0.0-rc1", "one");
+    assert!(!annotations.contains("::error"), "{annotations}");
+    assert!(junit.contains("ongoing"), "{junit}");
+    assert!(!junit.contains("<failure"), "{junit}");
+    let log: serde_json::Value = serde_json::from_str(&sarif).unwrap();
+    assert_eq!(log["runs"][0]["results"][0]["level"], "warning");
     assert!(
         sarif.contains("\"baselineState\": \"unchanged\""),
         "{sarif}"

@@ -7,7 +7,7 @@ use rebound_drill::acceptance::Acceptance;
 use rebound_drill::baseline::ReportedDefect;
 use rebound_drill::outcome::DrillOutcome;
 use rebound_drill::risk::{DrillRisk, RiskKind};
-use rebound_import::defect::DefectKind;
+use rebound_import::defect::DefectKind::{self, NoVolume, NothingSaved};
 use rebound_sim::results::{Harm, Verdict};
 use rebound_trial::growth::HarmChangeStatus;
 use rebound_trial::judge::{Objection, ReasonKind, Tolerance, TrialResult, verdict};
@@ -20,10 +20,10 @@ pub(super) fn has_regressed(row: &DrillOutcome) -> bool {
     has_status(&row.harm_changes, HarmChangeStatus::Regressed)
 }
 
-/// Returns the verdict of one row, whether or not its failures are known.
+/// Returns the verdict of one row, without the failures that a baseline has.
 pub(super) fn row_verdict(row: &DrillOutcome) -> Option<Verdict> {
     row.result()?;
-    Some(verdict(objections_to(row, |_| true), Tolerance::None))
+    Some(verdict(objections_to(row, |_| true), Tolerance::Known))
 }
 
 /// Returns whether a row keeps the exit code from being 0, even if its failures are known.
@@ -135,8 +135,17 @@ impl InitReport {
             .filter(|defect| defect.status == Some(Regressed))
     }
 
-    /// Marks the defects that `--accept` covers.
-    pub(super) fn accept_defects(&mut self) {
+    /// Marks the failures and the defects that `--accept` covers.
+    pub(super) fn accept(&mut self) {
+        // Servers that keep no data also explain a loss that a row has only under other assumptions.
+        let mut defects = self.risks.iter().filter_map(|risk| risk.defect);
+        let general = defects.find(|kind| matches!(kind, NothingSaved | NoVolume));
+        for row in &mut self.drills {
+            let loss = (self.risks.iter())
+                .find(|risk| risk.kind == RiskKind::OldDataLost && risk.is_shown_in(&row.drill));
+            row.accept(&self.accepted, loss.map_or(general, |risk| risk.defect));
+        }
+
         let kinds = self.all_defects().map(|defect| defect.kind);
         let accepted = kinds.filter(|kind| self.accepts(*kind)).collect_vec();
         for defect in self.defects.iter_mut().flatten() {

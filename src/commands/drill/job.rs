@@ -125,20 +125,9 @@ impl Arguments {
         }
 
         let resume = self.resume.as_deref();
-        let (mut drills, mut ended) = progress::trials("drills", out, |listener| {
+        let (drills, mut ended) = progress::trials("drills", out, |listener| {
             batch::run(rehearsal, &prepared.drills, resume, listener)
         })??;
-        for drill in &mut drills {
-            drill.accept(&self.accept);
-        }
-        if !earlier.is_empty() {
-            for drill in &mut drills {
-                let compared = out.with_spinner("comparing with the baseline", || {
-                    drill.compare_with(earlier, rehearsal)
-                });
-                ended = ended.and(compared);
-            }
-        }
 
         let mut standing_harm = None;
         if ended.is_ok() {
@@ -164,7 +153,15 @@ impl Arguments {
             &prepared.plan,
         );
         report.drills = drills;
-        report.accept_defects();
+        report.accept();
+        if !earlier.is_empty() {
+            for drill in &mut report.drills {
+                let compared = out.with_spinner("comparing with the baseline", || {
+                    drill.compare_with(earlier, rehearsal)
+                });
+                ended = ended.and(compared);
+            }
+        }
         print_now(&report.opening(out.view()).text(out.view()), out)?;
 
         let ended = self.find_fixes(rehearsal, report, ended, out)?;

@@ -119,6 +119,9 @@ impl FinishedSweep<'_> {
             .filter(|finding| finding.same.check == check);
         // Statuses are ordered with the most serious first.
         case.course = followed.clone().map(|finding| finding.course).min();
+        if case.course.is_some() && findings > 0 && !check.is_inconclusive() {
+            case.status = verdict(self.objections_since(&[check]), Tolerance::Known).into();
+        }
         case.details
             .extend(followed.map(|finding| (finding.course.name(), baseline::line(finding))));
         case
@@ -135,7 +138,7 @@ impl FinishedSweep<'_> {
         }
 
         CiCase {
-            status: verdict(self.objections(), Tolerance::None).into(),
+            status: verdict(self.objections(), Tolerance::Known).into(),
             expected: "every run clean".to_owned(),
             found: format!(
                 "{}; {}",

@@ -7,7 +7,7 @@ use rebound_batch::baseline::FindingBaselineStatus::{Ongoing, Regressed};
 use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport, follow};
 use rebound_batch::sweep_growth::find_growths;
 use rebound_batch::{Seeds, SweepProgress};
-use rebound_sim::results::{Owner, SweepReport, Verdict};
+use rebound_sim::results::{CheckId, Owner, SweepReport, Verdict};
 use rebound_sim::scenario::programs::{ProgramReport, split_program_option};
 use rebound_sim::scenario::{Plan, replay_command, scenario_arguments, shell_path};
 use rebound_sim::valkey::Behaviour;
@@ -242,13 +242,30 @@ impl<'a> FinishedSweep<'a> {
             if is_inconclusive(check) {
                 objections.push(Objection::Doubt);
             } else if self.counts(check, None) {
-                objections.push(Objection::KnownFailure);
+                objections.push(Objection::of_failure(!self.followed.is_empty()));
             }
         }
 
+        // A growth has no owner, so `--fail-on` excuses it only together with all findings.
+        let are_findings_excused = !report.findings.is_empty() && objections.is_empty();
+        if !are_findings_excused {
+            objections.extend(self.objections_since(&CheckId::ALL));
+        }
+
+        if !self.is_conclusive() || report.steps.iter().any(|step| step.failed > 0) {
+            objections.push(Objection::Doubt);
+        }
+        objections
+    }
+
+    /// Returns the objections that the baseline raises to the findings of `checks`, and to the harm.
+    pub(super) fn objections_since(&self, checks: &[CheckId]) -> Vec<Objection> {
+        let mut objections = Vec::new();
         for finding in &self.followed {
-            let check = finding.same.check.name();
-            let counts = !is_inconclusive(check) && self.counts(check, Some(&finding.same.cause));
+            let check = finding.same.check;
+            let counts = checks.contains(&check)
+                && !check.is_inconclusive()
+                && self.counts(check.name(), Some(&finding.same.cause));
             if finding.course < Ongoing && counts {
                 objections.push(match finding.missed_by_chance() {
                     Some(_) => Objection::Doubt,
@@ -257,16 +274,8 @@ impl<'a> FinishedSweep<'a> {
             }
         }
 
-        // A growth has no owner, so `--fail-on` excuses it only together with all findings.
-        let are_findings_excused = !report.findings.is_empty() && objections.is_empty();
-        if !are_findings_excused {
-            let growths = self.growths.iter();
-            objections.extend(growths.filter_map(|growth| Objection::of_change(growth.status)));
-        }
-
-        if !self.is_conclusive() || report.steps.iter().any(|step| step.failed > 0) {
-            objections.push(Objection::Doubt);
-        }
+        let growths = self.growths.iter();
+        objections.extend(growths.filter_map(|growth| Objection::of_change(growth.status)));
         objections
     }
 

@@ -28,7 +28,7 @@ impl AcceptArgument {
 
 /// The values of both options, with the earlier results.
 pub struct KnownFailures<'a> {
-    accepted: &'a [AcceptedFailure],
+    pub(super) accepted: &'a [AcceptedFailure],
     baseline: &'a BaselineArguments,
     pub(super) earlier: Vec<TestReport>,
     /// True if an option has chosen the number of runs.

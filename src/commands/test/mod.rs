@@ -149,7 +149,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             options.extra_runs = Some(of_baseline.unwrap_or(by_default));
         }
 
-        let (report, ended) = progress::test(&options, &known.earlier, out)?
+        let (report, ended) = progress::test(&options, &known.earlier, known.accepted, out)?
             .map_err(|error| advise(error, &options))?;
         let exit = print(report, &known, &mut ci_report, out)?;
         Ok(ended.map(|()| exit)?)

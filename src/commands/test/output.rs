@@ -2,6 +2,7 @@
 
 use rebound_batch::program_test::{FailoverResult, TestReport, TestedProgram};
 use rebound_sim::results::Verdict;
+use rebound_trial::judge::{Tolerance, verdict};
 
 use super::KnownFailures;
 use crate::commands::replay_files;
@@ -90,9 +91,10 @@ fn case(
         Some(finding) => SourceLocation::of(&finding.file),
         None => default_location.clone(),
     };
+    let of_row = verdict(result.objections(), Tolerance::Known);
     CiCase {
         scenario: format!("{} ({})", program.name, report.deployment()),
-        status: match (result.verdict, report.verdict) {
+        status: match (of_row, report.verdict) {
             (Verdict::Inconclusive, Verdict::Clean) => CiCaseStatus::NotJudged,
             (verdict, _) => verdict.into(),
         },

@@ -52,8 +52,8 @@ fn combined(kind: &str, title: &str, messages: &[String]) -> String {
 
 fn of_level(ci_report: &CiReport, level: Severity) -> String {
     let kind: &str = level.into();
-    let problems = ci_report.problems();
-    let cases: Vec<_> = problems.filter(|(rule, _)| rule.level() == level).collect();
+    let mut cases: Vec<_> = ci_report.problems().collect();
+    cases.retain(|(rule, case)| case.level(*rule) == level);
     let shown = match cases.len() {
         all if all <= MAX_PER_LEVEL => all,
         _ => MAX_PER_LEVEL - 1,

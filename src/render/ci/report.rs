@@ -11,7 +11,7 @@ use strum::{IntoStaticStr, VariantArray};
 
 use super::explanation::{FindingExplanation, Reproducer};
 use super::location::SourceLocation;
-use super::rule::CiRule;
+use super::rule::{CiRule, Severity};
 use crate::exit::Failure;
 use crate::output::mask_passwords;
 use crate::render::document::Document;
@@ -288,16 +288,21 @@ impl CiCase {
             (_, CiAssertionKind::Check(check)) => Some(CiRule::Check(check)),
             (_, CiAssertionKind::Baseline) => Some(CiRule::Worse),
             (_, CiAssertionKind::File) => Some(CiRule::File),
-            (CiCaseStatus::Broken, _) | (_, CiAssertionKind::Command) => Some(CiRule::Command),
-            (CiCaseStatus::Inconclusive, _) => Some(CiRule::Inconclusive),
-            (
-                CiCaseStatus::Drifted,
-                CiAssertionKind::Regression(_) | CiAssertionKind::Expectation,
-            ) => Some(CiRule::Drift),
+            (Broken, _) | (_, CiAssertionKind::Command) => Some(CiRule::Command),
+            (Inconclusive, _) => Some(CiRule::Inconclusive),
             (_, CiAssertionKind::Survives(_)) => Some(CiRule::Expectation),
-            (CiCaseStatus::Failed, CiAssertionKind::Regression(_)) => Some(CiRule::Regression),
-            (CiCaseStatus::Failed, CiAssertionKind::Expectation) => Some(CiRule::Expectation),
+            (Drifted, _) => Some(CiRule::Drift),
+            (Failed, CiAssertionKind::Regression(_)) => Some(CiRule::Regression),
+            (Failed, CiAssertionKind::Expectation) => Some(CiRule::Expectation),
         }
+    }
+
+    /// Returns the level at which the case violates `rule`.
+    pub fn level(&self, rule: CiRule) -> Severity {
+        if self.status == CiCaseStatus::Passed {
+            return Severity::Warning;
+        }
+        rule.level()
     }
 
     /// Returns the case's name within its scenario. SARIF fingerprints hash it, so it must not

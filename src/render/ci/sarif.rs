@@ -196,7 +196,7 @@ fn sarif_result(rule: CiRule, case: &CiCase) -> SarifResult {
         rule_index: CiRule::all()
             .position(|known| known == rule)
             .unwrap_or_default(),
-        level: rule.level().into(),
+        level: case.level(rule).into(),
         message: json!({ "text": message }),
         locations: [sarif_location(&case.place)],
         code_flows: case.explanation.as_ref().and_then(code_flow),

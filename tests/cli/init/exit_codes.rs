@@ -144,6 +144,31 @@ fn a_defect_is_accepted_with_the_drill_that_shows_its_loss() {
 }
 
 #[test]
+fn an_accepted_defect_covers_its_loss_and_no_other_failure() {
+    let lab = lab();
+    lab.write("cache.conf", "appendonly no\nsave \"\"\n");
+    let restart = format!("cache.conf sentinel.conf {ONE_RUN} --drill quick-restart");
+    assert!(drill(&lab, &restart, 1).contains("pass --accept nothing-saved."));
+
+    let accepted = format!("{restart} --accept nothing-saved");
+    drill(&lab, &accepted, 0);
+    drill(&lab, &format!("{accepted} --drill rolling-restart"), 0);
+    drill(&lab, &format!("{accepted} --drill split-brain"), 1);
+}
+
+#[test]
+fn a_failure_that_the_baseline_has_fails_no_case() {
+    let lab = lab();
+    let split = format!("sentinel.conf {ONE_RUN} --client go-redis --drill split-brain");
+    record(&lab, &split);
+
+    for (options, code) in [("", 1), ("--since old.json", 0)] {
+        drill(&lab, &format!("{split} {options} --junit out.xml"), code);
+        assert_eq!(lab.read("out.xml").contains("<failure"), code == 1);
+    }
+}
+
+#[test]
 fn a_loss_that_no_setting_prevents_passes_with_its_bound() {
     let lab = lab();
     lab.write("lax.conf", &FENCED.replace("lag 3", "lag 30"));

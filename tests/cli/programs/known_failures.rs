@@ -113,10 +113,11 @@ fn only_a_new_failure_fails_a_test_with_a_baseline() {
     let known = "--since old.json --failover";
     assert_test(
         &lab,
-        &format!("{known} crash"),
+        &format!("{known} crash --junit out.xml"),
         0,
         &["ongoing: program-failed"],
     );
+    assert!(!lab.read("out.xml").contains("<failure"));
     assert_test(
         &lab,
         &format!("{known} restart"),
@@ -129,6 +130,13 @@ fn only_a_new_failure_fails_a_test_with_a_baseline() {
         2,
         &["old.json", "cluster"],
     );
+}
+
+#[test]
+fn the_progress_calls_no_accepted_failure_failed() {
+    let options = "--failover crash,restart --accept crash,restart --jobs 1";
+    let text = output(&lab("fragile"), &format!("{TEST} {options} {APP}"), 0);
+    assert!(!text.contains("FAILED"), "{text}");
 }
 
 #[test]

@@ -6,6 +6,7 @@ use itertools::Itertools;
 use rebound_batch::explain::caveats::run_caveats;
 use rebound_batch::row_changes::FailureChange;
 use rebound_batch::{Error, trials};
+use rebound_import::defect::DefectKind;
 use rebound_import::drill::START;
 use rebound_sim::results::{Cause, CheckId, Owner, RunHarm, RunReport, Verdict};
 use rebound_trial::catalogue::FailoverKind;
@@ -13,7 +14,8 @@ use rebound_trial::facts::{TrialFacts, UnavoidableHarm};
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::growth::RowHarmChange;
 use rebound_trial::judge::{
-    ReasonKind, RowJudgement, TrialJudgement, TrialReason, TrialResult, UnknownFigure, judge,
+    AcceptedFailure, ReasonKind, RowJudgement, TrialJudgement, TrialReason, TrialResult,
+    UnknownFigure, judge,
 };
 use rebound_trial::limits::{LimitEvidence, LimitKind};
 use rebound_trial::measure::{MeasuredTrial, Trial};
@@ -427,11 +429,17 @@ impl DrillOutcome {
         }
     }
 
-    /// Accepts the failures that those of `values` cover that name this drill. Any other failure of
-    /// its worse case takes away its firm answer.
-    pub fn accept(&mut self, values: &[Acceptance]) {
+    /// Accepts the failures that `values` cover. A defect covers the loss of old data that it causes.
+    /// Any other failure of the row's worse case takes away its firm answer.
+    pub fn accept(&mut self, values: &[Acceptance], cause_of_loss: Option<DefectKind>) {
+        let loss = AcceptedFailure {
+            failover: self.failover,
+            check: Some(ReasonKind::OldDataLost),
+            request: None,
+        };
         let own = values.iter().filter_map(|value| match value {
             Acceptance::Failure(failure) if failure.failover == self.failover => Some(failure),
+            Acceptance::Defect(defect) if Some(*defect) == cause_of_loss => Some(&loss),
             Acceptance::Failure(_) | Acceptance::Defect(_) => None,
         });
         let own = own.collect_vec();

@@ -19,7 +19,7 @@ impl FailoverResult {
     }
 
     /// Moves the failures and doubts that `values` cover to `accepted`, and notes the unused values.
-    pub(super) fn accept(&mut self, values: &[AcceptedFailure]) {
+    pub fn accept(&mut self, values: &[AcceptedFailure]) {
         let before = self.clone();
 
         // A failover's name accepts a failure with the doubts that accompany it, but no mere doubt.

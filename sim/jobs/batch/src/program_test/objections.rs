@@ -6,7 +6,7 @@ use rebound_trial::judge::{Objection, ReasonKind, Tolerance, TrialResult, verdic
 use super::{BaselineFit, FailoverResult, FailureGrowth, TestReport};
 
 impl FailoverResult {
-    fn objections(&self) -> Vec<Objection> {
+    pub fn objections(&self) -> Vec<Objection> {
         let mut objections = Vec::new();
 
         // A failure that the baseline lacks has a growth too, which says whether it is chance.
