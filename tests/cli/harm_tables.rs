@@ -86,11 +86,12 @@ fn the_table_has_what_each_group_suffers_in_its_runs() {
 }
 
 #[test]
-fn the_terminal_and_the_page_open_with_the_table_and_warn_of_stale_reads() {
+fn the_terminal_and_the_page_open_with_the_conclusion_and_the_table_and_warn_of_stale_reads() {
     let lab = lab();
     let ended = lab.shell("rebound compare kinds.yaml --seeds 2 --html page.html --summary s.md");
-    let head: Vec<&str> = ended.stdout.lines().take(3).collect();
-    let columns: Vec<&str> = head[2].split_whitespace().collect();
+    let (conclusion, table) = ended.stdout.split_once("\n\n").unwrap();
+    assert!(conclusion.contains("Runs are flagged"), "{conclusion}");
+    let columns: Vec<&str> = table.lines().nth(1).unwrap().split_whitespace().collect();
     assert_eq!(
         columns,
         ["runs", "readers", "writers", "late", "tx", "blocked"]
@@ -246,4 +247,20 @@ fn a_finding_is_not_gone_if_the_failover_or_the_check_is() {
         assert_eq!(change["trend"], "not-judged", "{label}");
         assert_eq!(change["gone"], 0, "{label}");
     }
+}
+
+/// The only primary crashes for good. A reader that keeps its command prolongs the run.
+const DEAD_PRIMARY: &str = "
+name: dead
+nodes: [{name: a}]
+clients: [{name: app, count: 1, library: lettuce, workload: {mix: {get: 1}, pace: {closed: {think: 200ms}}}}]
+timeline: [{at: 1s, do: {crash: {node: a}}}]
+";
+
+#[test]
+fn no_change_shortens_an_outage_that_never_ends() {
+    let lab = Lab::empty();
+    lab.write("dead.yaml", DEAD_PRIMARY);
+    let text = unwrapped(&lab.shell("rebound compare dead.yaml --suggest --seeds 6 -j 1"));
+    assert!(text.contains("None has a clear gain."), "{text}");
 }

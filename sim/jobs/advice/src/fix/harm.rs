@@ -1,6 +1,7 @@
 //! The harm that a search is to reduce.
 
 use rebound_engine::Duration;
+use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{CheckId, Harm, Margin, RunHarm, RunReport};
 
 use crate::rule::{HarmAmounts, removes_most};
@@ -55,8 +56,8 @@ impl TargetHarm {
     /// Returns the harms of a run, the worst first. If the clients suffered none, its main finding
     /// stands for them.
     pub fn all_in(report: &RunReport, harm: &RunHarm) -> Vec<TargetHarm> {
-        let suffered = Harm::OF_CLIENTS.into_iter().filter(|kind| harm.has(*kind));
-        let mut all: Vec<TargetHarm> = suffered.map(TargetHarm::of).collect();
+        let mut all = Harm::OF_CLIENTS.map(TargetHarm::of).to_vec();
+        all.retain(|target| target.figure(report, harm) > target.tolerated);
 
         if all.is_empty()
             && let Some(finding) = report.main_finding()
@@ -92,9 +93,10 @@ impl TargetHarm {
         self.measure == HarmMeasure::Findings(check) || self.is(check.description().harm)
     }
 
-    /// Returns the figure of a run, even if that is tolerated.
+    /// Returns the figure of a run, even if that is tolerated. An outage without an end has no length.
     pub fn figure(self, report: &RunReport, harm: &RunHarm) -> u64 {
         match self.measure {
+            HarmMeasure::Suffered(Harm::LongOutage) => HarmChange::figure(harm, Harm::LongOutage),
             HarmMeasure::Suffered(kind) => harm.amount(kind),
             HarmMeasure::Findings(check) => count_findings(report, check),
         }

@@ -44,6 +44,10 @@ impl RunPair {
         } else if !harm.is(Harm::LostData) && self.only_adds_errors() {
             // To refuse writes is a way to keep them safe, but ends no other harm.
             Some("it turns waits into errors".to_owned())
+        } else if harm.is(Harm::LongOutage)
+            && self.after.harm.unrecovered_clients > self.before.harm.unrecovered_clients
+        {
+            Some("fewer clients then recover".to_owned())
         } else {
             None
         }
