@@ -166,7 +166,7 @@ impl RiskExample<'_> {
             .unwrap_or(0)
             .div_ceil(SECOND)
             .max(1);
-        format!("No setting prevents this loss, and no run lost over {seconds}s of writes.")
+        format!("Even sound settings allow this loss, and no run lost over {seconds}s of writes.")
     }
 
     fn describe(&self, cause: &RiskCause) -> String {

@@ -309,7 +309,7 @@ impl<'a> KeptBaseline<'a> {
             let any_harm = with_any_harm(finding);
             if before.shows(&any_harm) {
                 // The figures decide whether that is worse, because they have margins.
-                remarks.push(format!("The finding {name} is behind another harm."));
+                remarks.push(format!("The finding {name} does another kind of harm now."));
                 continue;
             }
 
