@@ -4,14 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rebound_conform::virtual_time::{NOT_RUNNING, incomparable_type};
+use rebound_conform::virtual_time::{NOT_RUNNING, address_name, incomparable_type};
 use rebound_engine::Time;
 use rebound_net::TcpEvent;
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{
-    Addr, Command, CommandKind, FailoverState, LinkState, Message, NodeId, Reply, Role, ServerEvent,
+    Command, CommandKind, FailoverState, LinkState, Message, NodeId, Reply, Role, ServerEvent,
 };
 use rebound_view::{
     ReplicationRoleState, RunState, TrackedCommand as OpenCommand, TrackedNodeState,
@@ -134,13 +134,6 @@ impl ObservedRun {
             .collect()
     }
 
-    fn node_name(&self, addr: Addr) -> String {
-        match self.plan.addresses.node(addr) {
-            Some(node) => self.plan.node_name(node).to_owned(),
-            None => self.plan.addresses.text(addr),
-        }
-    }
-
     fn count_outcome(
         &mut self,
         at: Time,
@@ -215,7 +208,7 @@ impl ObservedRun {
         }
         let text = match incomparable_type(command, reply) {
             Some(kind) => kind.to_owned(),
-            None => reply.summary(|addr| self.node_name(addr)),
+            None => reply.summary(|addr| address_name(&self.plan, addr)),
         };
         let description = format!("{} {text}", command.name());
         self.operator
@@ -233,7 +226,7 @@ impl ObservedRun {
             }
             Message::Reply { reply, .. } => {
                 if reply != Reply::NewLine {
-                    let text = reply.summary(|addr| self.node_name(addr));
+                    let text = reply.summary(|addr| address_name(&self.plan, addr));
                     self.record_reply(at, (ends.1, ends.0), link, text);
                 }
             }

@@ -45,7 +45,7 @@ pub fn split_config_line(line: &str) -> Option<Vec<String>> {
 }
 
 /// Appends the text up to the closing `quote` to `word`, and returns what follows the quote.
-fn unquote<'t>(quote: u8, mut rest: &'t [u8], word: &mut Vec<u8>) -> Option<&'t [u8]> {
+pub fn unquote<'t>(quote: u8, mut rest: &'t [u8], word: &mut Vec<u8>) -> Option<&'t [u8]> {
     let digit = |byte: &u8| char::from(*byte).to_digit(16).map(|digit| digit as u8);
     loop {
         let (byte, tail) = match (quote, rest) {

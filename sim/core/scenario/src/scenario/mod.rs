@@ -65,7 +65,7 @@ pub use action::{
 };
 pub use action_text::describe_connections;
 pub use budget::EventBudgetRates;
-pub use config_line::{quote_config_word, split_config_line};
+pub use config_line::{quote_config_word, split_config_line, unquote};
 pub use defaults::{DEFAULT_SAVE_POINTS, spell_out};
 pub use dns::{DnsFault, DnsPlan, DnsRecord, DnsTarget};
 pub use error::{ScenarioError, reword_serde_error};

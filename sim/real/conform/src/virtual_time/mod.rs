@@ -36,6 +36,6 @@ mod tests;
 
 pub use comparison::{DistributionComparison, MetricComparisonRow};
 pub use metric::ComparedRunMetrics;
-pub use observer::{NOT_RUNNING, incomparable_type};
+pub use observer::{NOT_RUNNING, address_name, incomparable_type};
 pub use plan::ModelVsRealPlan;
 pub use sequential::{GroupSequentialTest, RunMetricsSource};

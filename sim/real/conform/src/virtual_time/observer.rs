@@ -92,13 +92,6 @@ impl<'a> RunMetricsTraceSink<'a> {
         }
     }
 
-    fn address(&self, addr: Addr) -> String {
-        match self.plan.addresses.node(addr) {
-            Some(node) => self.plan.node_name(node).to_owned(),
-            None => self.plan.addresses.text(addr),
-        }
-    }
-
     fn pair_name(&self, node: NodeId, peer: NodeId) -> String {
         let node = self.plan.node_name(node);
         let peer = self.plan.node_name(peer);
@@ -299,7 +292,8 @@ impl<'a> RunMetricsTraceSink<'a> {
             let name = &self.plan.nodes[index].name;
             let final_state = self.deployment.node(NodeId(index as u16));
             let primary = final_state.reported().and_then(|is| is.primary);
-            if let Some(subject) = primary.map(|to| format!("{name} > {}", self.address(to))) {
+            if let Some(primary) = primary {
+                let subject = format!("{name} > {}", address_name(self.plan, primary));
                 let mut link = self.metrics.writer_for(MetricSubsystem::State, &subject);
                 link.set_flag("replicates it at the end");
             }
@@ -473,6 +467,14 @@ impl Sink for RunMetricsTraceSink<'_> {
             }
             Event::Net(_) | Event::Fault { .. } => {}
         }
+    }
+}
+
+/// Returns the name of the node that has the address `addr`, or else `host:port`.
+pub fn address_name(plan: &Plan, addr: Addr) -> String {
+    match plan.addresses.node(addr) {
+        Some(node) => plan.node_name(node).to_owned(),
+        None => plan.addresses.text(addr),
     }
 }
 

@@ -1,6 +1,7 @@
 //! An incremental request parser with Valkey's errors (8.0.1, networking.c `processMultibulkBuffer`
 //! and `processInlineBuffer`).
 
+use rebound_sim::scenario::unquote;
 use rebound_sim::valkey::{Base, Behaviour};
 
 use super::arg::{Arg, parse_integer};
@@ -165,45 +166,14 @@ fn split(line: &[u8]) -> Option<Vec<Arg>> {
         rest = match after {
             [quote @ (b'"' | b'\''), inside @ ..] => unquote(*quote, inside, &mut arg)?,
             _ => after,
+        };
+        if !rest.first().is_none_or(u8::is_ascii_whitespace) {
+            return None;
         }
-        .trim_ascii_start();
+        rest = rest.trim_ascii_start();
         args.push(Arg::new(arg));
     }
     Some(args)
-}
-
-/// Appends the unescaped text up to the closing quote, and returns the input after it.
-fn unquote<'a>(quote: u8, mut rest: &'a [u8], arg: &mut Vec<u8>) -> Option<&'a [u8]> {
-    loop {
-        let (byte, after) = match (quote, rest) {
-            (b'"', [b'\\', b'x', high, low, after @ ..])
-                if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() =>
-            {
-                let digits = str::from_utf8(&rest[2..4]).ok()?;
-                (u8::from_str_radix(digits, 16).ok()?, after)
-            }
-            (b'"', [b'\\', letter, after @ ..]) => {
-                let byte = match letter {
-                    b'n' => b'\n',
-                    b'r' => b'\r',
-                    b't' => b'\t',
-                    b'b' => 0x08,
-                    b'a' => 0x07,
-                    other => *other,
-                };
-                (byte, after)
-            }
-            (b'\'', [b'\\', b'\'', after @ ..]) => (b'\'', after),
-            (_, [byte, after @ ..]) if *byte == quote => {
-                let ends_argument = after.first().is_none_or(u8::is_ascii_whitespace);
-                return ends_argument.then_some(after);
-            }
-            (_, [byte, after @ ..]) => (*byte, after),
-            (_, []) => return None,
-        };
-        arg.push(byte);
-        rest = after;
-    }
 }
 
 #[cfg(test)]
