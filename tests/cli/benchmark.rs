@@ -120,7 +120,7 @@ fn a_result_without_a_difference_says_what_it_could_have_seen() {
 fn a_slowdown_in_too_few_seeds_is_inconclusive() {
     let options = "--versions 9.1,8.0.1 --failover frozen-primary --seeds 6";
     let text = text(&Lab::empty(), options, 3);
-    assert!(text.contains("inconclusive in 1 failover"), "{text}");
+    assert!(text.contains("inconclusive in cluster/"), "{text}");
 }
 
 #[test]

@@ -282,9 +282,13 @@ impl CiCase {
     /// Returns the violated rule, if any. A flagged verdict has none, because the cases of its
     /// checks already report it.
     fn violated_rule(&self) -> Option<CiRule> {
-        match (self.status, self.subject) {
-            (CiCaseStatus::Passed | CiCaseStatus::NotJudged | CiCaseStatus::Skipped, _)
-            | (CiCaseStatus::Failed | CiCaseStatus::Drifted, CiAssertionKind::Verdict) => None,
+        use CiCaseStatus::*;
+        // A failure that the baseline has passes, but its alert must stay open.
+        let is_known = self.status == Passed && self.course == Some(FindingBaselineStatus::Ongoing);
+        match (if is_known { Failed } else { self.status }, self.subject) {
+            (Passed | NotJudged | Skipped, _) | (Failed | Drifted, CiAssertionKind::Verdict) => {
+                None
+            }
             (_, CiAssertionKind::Check(check)) => Some(CiRule::Check(check)),
             (_, CiAssertionKind::Baseline) => Some(CiRule::Worse),
             (_, CiAssertionKind::File) => Some(CiRule::File),

@@ -256,7 +256,7 @@ fn of_hidden_phase(rows: &[BenchmarkRow]) -> Option<String> {
 fn of_exit_code(rows: &[BenchmarkRow]) -> Option<String> {
     let worst = rows.iter().map(|row| row.check).max()?;
     let decisive = rows.iter().filter(|row| row.check == worst);
-    let names = decisive.clone().map(|row| &row.case).join(", ");
+    let names = decisive.map(|row| &row.case).join(", ");
 
     Some(match (worst, rows[0].result.criteria.max_regression) {
         (RegressionCheck::Passed, _) => return None,
@@ -269,10 +269,7 @@ fn of_exit_code(rows: &[BenchmarkRow]) -> Option<String> {
         (RegressionCheck::Undecided, Some(limit)) => {
             format!("--max-regression {limit} is undecided in {names}.")
         }
-        (RegressionCheck::Undecided, None) => format!(
-            "The result is inconclusive in {}.",
-            count(decisive.count() as u64, "failover")
-        ),
+        (RegressionCheck::Undecided, None) => format!("The result is inconclusive in {names}."),
     })
 }
 
