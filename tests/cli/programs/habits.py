@@ -151,6 +151,19 @@ def two_workers(timeout: str) -> None:
     print(f"gap={max(b - a for a, b in itertools.pairwise(served)):.0f}")
 
 
+def dies() -> None:
+    """One of two workers ends at its first error."""
+
+    def work(key: str, survives_errors: bool) -> None:
+        for number in turns(0.5):
+            with contextlib.closing(Link(HOST)) as link:
+                if link.call(f"SET {key} {number}") != "+OK" and not survives_errors:
+                    return
+
+    in_background(lambda: work("jobs", survives_errors=False))
+    work("beat", survives_errors=True)
+
+
 def sleeps(occasion: str, pool: str) -> None:
     """Sleeps for 15 s after its first `error`, or after its first `batch` in any case."""
 

@@ -13,7 +13,7 @@ use crate::figures::{FailoverFigures, OutageLength};
 use crate::observation::{TrialRun, last_contact};
 use crate::output::NewOutput;
 use crate::prolong::{FaultEnd, PROLONGATION, fault_ends, prolonged, with_longer_load};
-use crate::rhythm::RequestSilence;
+use crate::rhythm::{RequestLog, RequestSilence};
 use crate::tally::MeasuredOutage;
 
 /// A deployment, a failover and some clients.
@@ -58,6 +58,14 @@ impl MeasuredTrial {
         !self.figures.outage().needs_repair()
             && !run.is_cut_short()
             && open.all(|outage| Time(outage.until_ns) + REACTION_TIME < left_at)
+    }
+
+    /// Returns whether a regular request that stopped in a `shorter` trial was sent no later in this one.
+    pub fn lacks_work_of(&self, shorter: &MeasuredTrial) -> bool {
+        let log = RequestLog::of(&self.runs[0].plan);
+        shorter.silences.iter().any(|(request, silence)| {
+            matches!(silence, RequestSilence::Stopped(at) if log.rhythm(request).last <= *at)
+        })
     }
 
     /// Returns whether the program resumed a regular request that had stopped in a `shorter` trial:

@@ -20,6 +20,8 @@ use super::control_output::ControlOutput;
 use super::deployment::{PROGRAM_START, TestDeployment};
 use super::long_controls::LongControls;
 use super::opened_files::OpenedFiles;
+use crate::Error;
+use crate::memo::Memo;
 use crate::run_spec::RunSpec;
 use rebound_advice::programs::ClientProfile;
 
@@ -80,6 +82,8 @@ pub(super) struct ControlRequests {
     pub profile: ClientProfile,
     pub output: ControlOutput,
     pub long_controls: LongControls,
+    /// The results of the repeated runs, by the check and the cause of their failure.
+    pub repetitions: Memo<(&'static str, String), Result<(), Error>>,
     /// The value of [`Plan::tls`] with which the control ended.
     pub tls: Option<CertificateScope>,
 }

@@ -44,6 +44,7 @@ use rebound_trial::prolong::with_time_to_end;
 use rebound_trial::rhythm::RequestLog;
 use serde_json::{Value, json};
 
+use crate::memo::Memo;
 use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
@@ -251,6 +252,7 @@ impl TestOptions {
             profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, used),
             output: ControlOutput::new(index, &first_execution, works_until),
             long_controls: LongControls::default(),
+            repetitions: Memo::default(),
             tls: case.plan.tls(),
         };
 

@@ -285,18 +285,21 @@ impl Combination<'_> {
 
     /// Measures a trial, with the regular requests that the program neglected in it.
     fn measure(&self, options: &TestOptions, trial: &Trial) -> Result<MeasuredTrial, Error> {
-        let measure = |trial: &Trial| -> Result<MeasuredTrial, Error> {
-            let mut measured = trial.measure(|plan| self.observe(options, &plan))?;
-            measured.silences = self.silences(options, &measured)?;
-            Ok(measured)
-        };
-        let measured = measure(trial)?;
+        let execute = |plan: Arc<Plan>| self.observe(options, &plan);
+        let mut measured = trial.measure(execute)?;
+        measured.silences = self.silences(options, &measured)?;
 
         // Work that waits for a lock to expire has only paused, which takes a longer run to show.
         if measured.stopped_work().next().is_some()
             && let Some(longer) = trial.with_longer_load()
         {
-            let followed = measure(&longer)?;
+            // It takes no further control to show that a request is still missing.
+            let mut followed = longer.measure(execute)?;
+            if followed.lacks_work_of(&measured) {
+                return Ok(measured);
+            }
+
+            followed.silences = self.silences(options, &followed)?;
             if measured
                 .stopped_work()
                 .all(|request| followed.has_resumed(request, &measured))
@@ -532,11 +535,14 @@ impl Combination<'_> {
         facts.failed_hand_over = measured.runs[0].describe_failed_hand_over(self.failover);
         let judgement = judge(&facts, &TrialPolicy::test(options.limits));
 
-        // A failure is repeated once, to prove that it reproduces.
+        // One repeated run for each kind of failure shows whether the program is deterministic.
         if let Some(failure) = judgement.reasons(TrialResult::Failed).next() {
             let run = &measured.runs[failure.run()];
             let version = options.deployment.version;
-            RunSpec::new(Arc::clone(&run.plan), version, options.seed).reproduce(&run.report)?;
+            let case = RunSpec::new(Arc::clone(&run.plan), version, options.seed);
+            let kind = (failure.kind().name(), failure.cause().to_owned());
+            let repetitions = &self.control.repetitions;
+            repetitions.get(kind, || case.reproduce(&run.report))?;
         }
 
         for remark in judgement.explained() {
