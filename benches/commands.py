@@ -26,9 +26,10 @@ Files = dict[str, str]
 
 WRITER = """
 import socket, sys, time
+timeout = int(sys.argv[2]) or None
 while True:
     try:
-        with socket.create_connection(("localhost", 6379), timeout=1) as server:
+        with socket.create_connection(("localhost", 6379), timeout) as server:
             while server.send(b"SET key value\\r\\n") and server.recv(100) == b"+OK\\r\\n":
                 time.sleep(1 / int(sys.argv[1]))
     except OSError:
@@ -125,13 +126,16 @@ SEPARATE_SLOTS = Dimension(
 )
 SEEDS = Dimension("seeds", 20, lambda _: bounce())
 ENTRIES = Dimension("entries", 20, entries)
+STATES = Dimension("states", 10_000, lambda _: bounce())
+REQUESTS = Dimension("requests a second", 10, lambda _: {"writer.py": WRITER})
 
 SIMULATION = "sweep s.yaml --seeds 1..2 -j1 --no-advice -q --json"
 SWEEP = "sweep s.yaml --seeds 0..{size} -j1"
 SIMULATIONS = f"{SWEEP} --no-advice -q --json"
 RUN = "run s.yaml --no-advice"
-DRILL = "drill nodes.conf -j1"
 KEEP = "check --keep -j1"
+KEEP_ONE = f"{KEEP} s.yaml --seed 1"
+TEST = "test --failover crash,silent-host -j1 -- {python} writer.py {size}"
 
 
 @dataclass
@@ -153,7 +157,7 @@ ROWS = [
         for dimension in [CLIENTS, NODES, SECONDS, STEPS, SLOTS, SEPARATE_SLOTS]
     ),
     *(Row("run", dimension, "run s.yaml") for dimension in [CLIENTS, NODES, STEPS]),
-    Row("run --html", CLIENTS, f"{RUN} --html r.html"),
+    Row("run --html", CLIENTS, f"{RUN} --html r.html", RUN, max_ratio=3),
     Row("run --record", CLIENTS, f"{RUN} --record r.json"),
     Row("run --schedule", CLIENTS, f"{RUN} --schedule r", preparation=(f"{RUN} --record r",)),
     Row("run --history", CLIENTS, f"{RUN} --history h"),
@@ -163,8 +167,9 @@ ROWS = [
     *(Row("cause", dimension, "cause s.yaml -j1") for dimension in [CLIENTS, STEPS]),
     *(Row("shrink", dimension, "shrink s.yaml -j1 -o o.json") for dimension in [CLIENTS, SLOTS]),
     Row("bisect --seed", FEW_CLIENTS, "bisect s.yaml --seed 1 -j1"),
-    Row("check --keep", CLIENTS, f"{KEEP} s.yaml --seed 1", RUN, max_ratio=10),
-    Row("check --keep", ENTRIES, KEEP, SIMULATIONS),
+    *(Row("check --keep", size, KEEP_ONE, RUN, max_ratio=10) for size in [FEW_CLIENTS, CLIENTS]),
+    # That is ten runs, since a flagged run takes at least three simulations.
+    Row("check --keep", ENTRIES, KEEP, SIMULATIONS, max_ratio=30),
     Row("check", ENTRIES, "check -j1", SIMULATIONS, max_ratio=5, preparation=(KEEP,)),
     Row("sweep", SEEDS, SWEEP, SIMULATIONS),
     Row("sweep", NODES, "sweep s.yaml --seeds 0..20 -j1", "{command} --no-advice", max_ratio=2),
@@ -175,20 +180,11 @@ ROWS = [
     Row("merge", SEEDS, "merge part", SIMULATIONS, preparation=(f"{SIMULATIONS} --resume part",)),
     Row("report", SEEDS, "report r -o r.html", SIMULATIONS, preparation=(f"{SIMULATIONS} -o r",)),
     Row("init", NODES, "init nodes.conf --drill crash", None),
-    Row("drill --no-advice", NODES, f"{DRILL} --no-advice", None),
-    Row("drill", NODES, DRILL, "{command} --no-advice", max_ratio=3),
-    Row(
-        "explore",
-        Dimension("states", 20_000, lambda _: bounce()),
-        "explore s.yaml --clients 3 --states {size}",
-        None,
-    ),
-    Row(
-        "test",
-        Dimension("requests a second", 10, lambda _: {"writer.py": WRITER}),
-        "test --failover crash -j1 -- {python} writer.py {size}",
-        None,
-    ),
+    Row("drill", NODES, "drill nodes.conf -j1", "{command} --no-advice", max_ratio=3),
+    Row("explore", STATES, "explore s.yaml --clients 3 --states {size}", None),
+    Row("test", REQUESTS, f"{TEST} 1", None),
+    # Without a timeout, the program hangs, so its runs are prolonged and repeated.
+    Row("test (failing)", REQUESTS, f"{TEST} 0", f"{TEST} 1"),
     Row("run --server", FEW_CLIENTS, f"{RUN} --server {{server}}"),
     Row("run --server", SLOTS._replace(usual=50), f"{RUN} --server {{server}}"),
     Row("audit", SEEDS._replace(usual=1), "audit --server {server} --seeds 0..{size} -j1", None),

@@ -13,7 +13,7 @@ pub fn parse_wall_time(text: &str) -> Result<std::time::Duration, String> {
 }
 
 /// A half-open range of virtual time.
-#[derive(Args, Clone, Copy, Default)]
+#[derive(Args, Clone, Copy)]
 pub struct TimeWindowArguments {
     /// Leave out what happens before this time, such as 1.2s
     #[arg(long, value_name = "TIME", value_parser = Duration::parse)]

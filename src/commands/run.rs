@@ -12,17 +12,18 @@ use rebound_sim::check::OperationHistorySink;
 use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
+use rebound_view::TimeWindow;
 use rebound_view::chart::RunChart;
 
-use crate::arguments::{
-    AdviceArgument, FailOnArgument, RunArguments, TimeWindowArguments, session,
-};
+use crate::arguments::{AdviceArgument, FailOnArgument, RunArguments, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::render::chart::ChartCollector;
-use crate::render::report::run::capture;
+use crate::render::focus;
+use crate::render::report::run::RunPageCollector;
 use crate::render::report::{ReportDocument, command_line, page};
 use crate::render::text::run::{self, RunOutputExtras};
+use crate::render::text::summary::outages::MIN_EXPLAINED_NS;
 use crate::render::text::summary::{Abbreviations, model_limits, warnings};
 use crate::writer::{self, OutputKind};
 
@@ -63,16 +64,22 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = out.with_spinner(&case.title(), || case.recorded())?;
     arguments.run.trace.verify(&case)?;
     let has_body = !out.json_wanted() && !out.quiet();
-    let (mut explained, chart) =
-        out.with_spinner(&case.title(), || execute(arguments, &case, has_body))?;
+    let mut page_collector = None;
+    if arguments.html.is_some() {
+        let focus = out.with_spinner(&case.title(), || focus::of(&case))?;
+        page_collector = Some(RunPageCollector::new(&case, TimeWindow::WHOLE, focus));
+    }
+    let (mut explained, chart) = out.with_spinner(&case.title(), || {
+        let is_json = out.json_wanted();
+        execute(arguments, &case, has_body, is_json, page_collector.as_mut())
+    })?;
     if arguments.advice.is_wanted(out, arguments.html.is_some()) {
         explained.explanation.fix =
             find_fix(&case, &explained.report, &explained.explanation, out)?;
     }
-    if let Some(path) = &arguments.html {
-        let window = TimeWindowArguments::default().window()?;
-        let mut run = out.with_spinner(&case.title(), || capture(&case, window))?;
-        run.explanation.fix.clone_from(&explained.explanation.fix);
+    if let (Some(path), Some(collector)) = (&arguments.html, page_collector) {
+        let finish = || collector.finish(explained.clone(), chart.clone());
+        let run = out.with_spinner(&case.title(), finish)?;
         writer::write_report(path, page(&ReportDocument::Run(Box::new(run)), &[]))?;
     }
 
@@ -98,7 +105,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             next: command_line::after_run(&case, report, &replay),
             keep: command_line::to_keep(&case, report),
             hazard,
-            chart: chart.as_ref(),
+            chart: has_body.then_some(&chart),
             warnings: &warnings::of_run(&case, requested, report),
             first_warning: model_limits::warning(&case.plan, &[case.version]),
             brief_warning: model_limits::brief_warning(&case.plan),
@@ -132,25 +139,32 @@ pub fn find_fix(
 }
 
 /// Executes and explains the run, and writes its recordings. The run is repeated if it has an
-/// outage, is flagged, or `--verify` is given.
+/// outage to show, is flagged, or `--verify` is given.
 fn execute(
     arguments: &Arguments,
     case: &RunSpec,
     wants_chart: bool,
-) -> Result<(ExplainedRunReport, Option<RunChart>), Failure> {
+    is_json: bool,
+    page: Option<&mut RunPageCollector<'_>>,
+) -> Result<(ExplainedRunReport, RunChart), Failure> {
     let mut history = arguments
         .history
         .as_ref()
         .map(|_| OperationHistorySink::new(&case.plan));
     let mut collector =
         ChartCollector::new(case, history.as_mut().map(|sink| sink as &mut dyn Sink));
+    collector.page = page.map(|page| page as &mut dyn Sink);
     // The chart needs the trace, without which a run is faster.
-    let sink: &mut dyn Sink = if wants_chart {
+    let sink: &mut dyn Sink = if wants_chart || collector.page.is_some() {
         &mut collector
     } else {
         &mut collector.outages
     };
     let report = run_and_record(arguments, case, sink)?;
+
+    if !is_json && arguments.html.is_none() {
+        collector.outages.ignore_if_brief(&report, MIN_EXPLAINED_NS);
+    }
 
     // The explanation of an outage repeats the run, and compares the two. It only replays
     // the traffic of programs.
@@ -169,7 +183,7 @@ fn execute(
         report,
         explanation,
     };
-    Ok((explained, wants_chart.then_some(chart)))
+    Ok((explained, chart))
 }
 
 /// Executes the run, and saves its schedule for `--record`.

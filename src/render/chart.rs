@@ -5,8 +5,11 @@ use std::sync::Arc;
 use rebound_batch::explain::{RunExplanation, WorstOutages};
 use rebound_batch::verify::RunSpec;
 use rebound_engine::{ReplayFallback, Time};
+use rebound_net::HostId;
 use rebound_sim::results::RunReport;
-use rebound_sim::trace::{ClientOutage, LostWritesByTime, Record, Sink};
+use rebound_sim::trace::{
+    Annotation, ClientOutage, LostWritesByTime, OutgoingMessage, Record, Sink, TraceLevel,
+};
 use rebound_sim::world::random_faults;
 use rebound_view::chart::{RunChart, RunChartBuilder};
 
@@ -16,6 +19,8 @@ use crate::render::text::summary::{Abbreviations, outages};
 /// A sink that feeds both the chart and the search for the worst outages.
 pub struct ChartCollector<'a> {
     pub outages: WorstOutages<'a>,
+    /// The collector of an HTML page, which observes the same execution.
+    pub page: Option<&'a mut dyn Sink>,
     builder: RunChartBuilder,
 }
 
@@ -24,6 +29,7 @@ impl<'a> ChartCollector<'a> {
     pub fn new(case: &RunSpec, inner: Option<&'a mut dyn Sink>) -> ChartCollector<'a> {
         ChartCollector {
             outages: WorstOutages::new(&case.plan, inner),
+            page: None,
             builder: RunChartBuilder::new(&case.plan, case.version),
         }
     }
@@ -58,9 +64,35 @@ impl<'a> ChartCollector<'a> {
 }
 
 impl Sink for ChartCollector<'_> {
+    fn wants(&self) -> TraceLevel {
+        let page = self.page.as_ref();
+        page.map_or(TraceLevel::Records, |page| page.wants())
+    }
+
     fn record(&mut self, record: &Record) {
         self.outages.record(record);
         self.builder.record(record);
+        if let Some(page) = &mut self.page {
+            page.record(record);
+        }
+    }
+
+    fn sent(&mut self, sending: &OutgoingMessage) {
+        if let Some(page) = &mut self.page {
+            page.sent(sending);
+        }
+    }
+
+    fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+        if let Some(page) = &mut self.page {
+            page.annotate(at, host, annotation);
+        }
+    }
+
+    fn log(&mut self, at: Time, host: HostId, line: &str) {
+        if let Some(page) = &mut self.page {
+            page.log(at, host, line);
+        }
     }
 
     fn step(&mut self, at: Time, index: usize) {

@@ -4,7 +4,7 @@ pub mod chart;
 pub mod ci;
 pub mod diagram;
 pub mod document;
-mod focus;
+pub mod focus;
 pub mod html;
 pub mod report;
 pub mod text;

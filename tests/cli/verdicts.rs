@@ -470,7 +470,7 @@ fn the_answer_comes_first_and_fits_a_screen() {
         24,
         &[
             "Upgrade to the latest 8.0 patch",
-            "Bounces in 7 of 7 seeds before",
+            "Bounces in 7 of 7 seeds (0..7) before",
         ],
     );
     assert!(height(&text) <= 40, "{text}");
@@ -521,10 +521,10 @@ fn a_page_opens_with_the_answer_and_its_diagram_has_the_main_finding() {
     let page = lab.read("page.html");
     let position = |text| page.find(text).unwrap_or_else(|| panic!("no {text:?}"));
     assert!(position("acknowledged write commands were lost") < position("The run over time"));
-    let start = &page[position("The diagram has ")..];
+    let start = &page[position("The timeline covers ")..];
     let start = start
         .split(' ')
-        .nth(6)
+        .nth(3)
         .and_then(|time| time.strip_suffix('s'));
     let start: f64 = start.expect("a time").parse().expect("seconds");
     assert!((60.0..130.5).contains(&start), "{start}");

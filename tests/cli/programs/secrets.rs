@@ -17,12 +17,11 @@ pub(super) fn with_embedded_data(text: &str) -> String {
     for run in runs {
         match STANDARD.decode(run) {
             Ok(data) if run.len() > 200 => {
-                if ZlibDecoder::new(&data[..])
-                    .read_to_string(&mut all)
-                    .is_err()
-                {
-                    all += &String::from_utf8_lossy(&data);
-                }
+                let mut inflated = Vec::new();
+                let is_deflated = ZlibDecoder::new(&data[..])
+                    .read_to_end(&mut inflated)
+                    .is_ok();
+                all += &String::from_utf8_lossy(if is_deflated { &inflated } else { &data });
             }
             _ => all.extend([run, " "]),
         }

@@ -2,14 +2,11 @@
 
 use rebound_batch::audit::recognize_hazard;
 use rebound_batch::cause::RootCauseReport;
-use rebound_batch::explain::RunExplanation;
+use rebound_batch::explain::{ExplainedRunReport, RunExplanation};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::results::{RunReport, Verdict};
-use rebound_sim::scenario::DisplayNames;
-use rebound_sim::trace::{
-    Annotation, ClientOutage, LostWritesByTime, OutgoingMessage, Record, Sink, TraceLevel,
-};
+use rebound_sim::trace::{Annotation, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_view::chart::RunChart;
 use rebound_view::{ClusterFocus, TimeWindow, Timeline, TimelineBuilder};
 
@@ -97,41 +94,17 @@ pub fn capture_with_focus(
     window: TimeWindow,
     focus: Option<ClusterFocus>,
 ) -> Result<RunPageData, Failure> {
-    let mut sink = RunPageCollector {
-        names: case.names(),
-        builder: TimelineBuilder::new(&case.plan, case.version, window, focus.as_ref()),
-        affected: DiagramClientPicker::default(),
-        logs: RunLogs::of(&case.plan),
-        chart: ChartCollector::new(case, None),
-    };
-    let report = case.run(&mut sink)?;
-    let (explanation, chart) = sink.chart.finish(case, &report)?;
+    let mut page = RunPageCollector::new(case, window, focus);
+    let mut collector = ChartCollector::new(case, None);
+    collector.page = Some(&mut page);
+    let report = case.run(&mut collector)?;
+    let (explanation, chart) = collector.finish(case, &report)?;
 
-    let client = diagram::explained_client(case, &report).or_else(|| sink.affected.client(case));
-    let details = RunPageDetails {
-        description: case.plan.document.description.clone(),
-        source: case.plan.document.source.clone(),
-        warnings: warnings::of_run(case, None, &report),
-        model_warning: model_limits::warning(&case.plan, &[case.version]),
-        story: diagram::story(case, client, focus.as_ref(), &report)?,
-        timeline: with_main_finding(case, sink.builder.finish(&report), &report, focus.as_ref())?,
-        focus,
-        logs: sink.logs,
-        chart,
-        hazard: recognize_hazard(case, &report)?,
-        keep: command_line::to_keep(case, &report),
-        next: match case.schedule {
-            Some(_) => None,
-            None => command_line::after_run(case, &report, &case.replay()),
-        },
-        names: Abbreviations::of(&case.plan),
-    };
-    Ok(RunPageData {
+    let explained = ExplainedRunReport {
         report,
         explanation,
-        details: Ok(details),
-        cause: None,
-    })
+    };
+    page.finish(explained, chart)
 }
 
 /// Like [`capture`], but also fails if a flagged run does not reproduce.
@@ -149,53 +122,94 @@ pub(super) fn verify_reproduces(case: &RunSpec, data: RunPageData) -> Result<Run
     Ok(data)
 }
 
-/// Returns `timeline`, or a later part of the run if `timeline` fills up before the main finding.
-fn with_main_finding(
-    case: &RunSpec,
-    timeline: Timeline,
-    report: &RunReport,
-    focus: Option<&ClusterFocus>,
-) -> Result<Timeline, Failure> {
-    let TimeWindow { from, until } = timeline.window;
-    let Some(finding_at) = report
-        .worst_first()
-        .first()
-        .map(|finding| finding.shows_at())
-    else {
-        return Ok(timeline);
-    };
-
-    // Times are delta-encoded, so their sum is the time of the last event.
-    let last_event = |timeline: &Timeline| timeline.events.since_last.iter().sum::<u64>();
-    let last = last_event(&timeline);
-    let is_whole_run = from == 0 && until.is_none();
-    if !is_whole_run || timeline.left_out == 0 || finding_at <= last {
-        return Ok(timeline);
-    }
-
-    // The first timeline shows how much time fits. A third of that leads up to the finding. If the
-    // events are denser there, the timeline starts at the finding.
-    let mut timeline = timeline;
-    for lead in [last / 3, 0] {
-        let from = finding_at - lead;
-        let mut builder =
-            TimelineBuilder::new(&case.plan, case.version, TimeWindow { from, until }, focus);
-        let report = case.run(&mut builder)?;
-        timeline = builder.finish(&report);
-        if timeline.left_out == 0 || last_event(&timeline) >= finding_at {
-            break;
-        }
-    }
-    Ok(timeline)
-}
-
-/// A sink that feeds the timeline, the choice of client, the server logs and the chart.
-struct RunPageCollector<'a> {
-    names: DisplayNames<'a>,
+/// A sink that feeds the timeline, the choice of client and the server logs of a run's page.
+pub struct RunPageCollector<'a> {
+    case: &'a RunSpec,
+    window: TimeWindow,
+    focus: Option<ClusterFocus>,
     builder: TimelineBuilder,
     affected: DiagramClientPicker,
     logs: RunLogs,
-    chart: ChartCollector<'a>,
+}
+
+impl<'a> RunPageCollector<'a> {
+    pub fn new(case: &'a RunSpec, window: TimeWindow, focus: Option<ClusterFocus>) -> Self {
+        RunPageCollector {
+            case,
+            window,
+            builder: TimelineBuilder::new(&case.plan, case.version, window, focus.as_ref()),
+            focus,
+            affected: DiagramClientPicker::default(),
+            logs: RunLogs::of(&case.plan),
+        }
+    }
+
+    /// Returns the data of the observed run's page, for which it repeats the run.
+    ///
+    /// # Errors
+    /// Fails if the model panics.
+    pub fn finish(self, run: ExplainedRunReport, chart: RunChart) -> Result<RunPageData, Failure> {
+        let RunPageCollector { case, focus, .. } = self;
+        let report = run.report;
+        let mut timeline = self.builder.finish(&report);
+        if self.window == TimeWindow::WHOLE {
+            timeline = with_main_finding(case, timeline, &report, focus.as_ref())?;
+        }
+
+        let client =
+            diagram::explained_client(case, &report).or_else(|| self.affected.client(case));
+        let details = RunPageDetails {
+            description: case.plan.document.description.clone(),
+            source: case.plan.document.source.clone(),
+            warnings: warnings::of_run(case, None, &report),
+            model_warning: model_limits::warning(&case.plan, &[case.version]),
+            story: diagram::story(case, client, focus.as_ref(), &report)?,
+            timeline,
+            focus,
+            logs: self.logs,
+            chart,
+            hazard: recognize_hazard(case, &report)?,
+            keep: command_line::to_keep(case, &report),
+            next: match case.schedule {
+                Some(_) => None,
+                None => command_line::after_run(case, &report, &case.replay()),
+            },
+            names: Abbreviations::of(&case.plan),
+        };
+        Ok(RunPageData {
+            report,
+            explanation: run.explanation,
+            details: Ok(details),
+            cause: None,
+        })
+    }
+}
+
+/// Returns `timeline`, or a later part of the run if `timeline` fills up before the main finding.
+fn with_main_finding(
+    case: &RunSpec,
+    mut timeline: Timeline,
+    report: &RunReport,
+    focus: Option<&ClusterFocus>,
+) -> Result<Timeline, Failure> {
+    let findings = report.worst_first();
+    let (Some(finding), Some(full_at)) = (findings.first(), timeline.window.until) else {
+        return Ok(timeline);
+    };
+
+    // The first timeline shows how much time fits. A third of that leads up to the finding. If the
+    // events are denser there, the timeline starts at the finding.
+    for lead in [full_at / 3, 0] {
+        if !timeline.window.is_over(Time(finding.shows_at())) {
+            break;
+        }
+        let from = finding.shows_at() - lead;
+        let window = TimeWindow { from, until: None };
+        let mut builder = TimelineBuilder::new(&case.plan, case.version, window, focus);
+        case.run(&mut builder)?;
+        timeline = builder.finish(report);
+    }
+    Ok(timeline)
 }
 
 impl Sink for RunPageCollector<'_> {
@@ -206,19 +220,6 @@ impl Sink for RunPageCollector<'_> {
     fn record(&mut self, record: &Record) {
         self.builder.record(record);
         self.affected.record(record);
-        self.chart.record(record);
-    }
-
-    fn step(&mut self, at: Time, index: usize) {
-        self.chart.step(at, index);
-    }
-
-    fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
-        self.chart.outages(outages);
-    }
-
-    fn lost_writes(&mut self, lost: &LostWritesByTime) {
-        self.chart.lost_writes(lost);
     }
 
     fn sent(&mut self, sending: &OutgoingMessage) {
@@ -230,6 +231,6 @@ impl Sink for RunPageCollector<'_> {
     }
 
     fn log(&mut self, at: Time, host: HostId, line: &str) {
-        self.logs.push(self.names, at, host, line);
+        self.logs.push(self.case.names(), at, host, line);
     }
 }

@@ -1,18 +1,18 @@
 //! The timeline section of a run's page: the markup that the scripts fill, and the packed data.
 
-use std::io::{BufWriter, IntoInnerError};
+use std::io::Write;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::write::ZlibEncoder;
 use maud::{PreEscaped, html};
-use rebound_view::Timeline;
+use rebound_view::{TimeWindow, Timeline};
 
 use super::capture::RunPageData;
 use crate::render::document::{Document, figure, paragraph};
 use crate::render::html::HtmlPage;
-use crate::render::text::format::{grouped, instant};
+use crate::render::text::format::instant;
 
 /// The timeline's style sheet.
 const STYLE: &str = include_str!("assets/run.css");
@@ -45,20 +45,16 @@ pub fn section(run: &RunPageData) -> Document {
         Err(why) => return note(format!("No diagram: {why}")),
     };
 
-    let timeline = &details.timeline;
-    let events = grouped(u64::from(timeline.events.len()));
-    let extent = format!(
-        "The diagram has {events} events from {} on.",
-        instant(timeline.window.from)
-    );
-    let mut notes = match timeline.left_out {
-        0 if timeline.window.from == 0 => Document::default(),
-        0 => note(format!("{extent} Select an earlier part with --from.")),
-        omitted => note(format!(
-            "{extent} {} more did not fit: select another part with --from and --until.",
-            grouped(omitted)
-        )),
-    };
+    let Timeline { window, end, .. } = details.timeline;
+    let mut notes = Document::default();
+    if window != TimeWindow::WHOLE {
+        notes += note(format!(
+            "The timeline covers {} to {}. `rebound report` selects another part with `--from` \
+             and `--until`.",
+            instant(window.from),
+            instant(window.until.map_or(end, |until| until.min(end)))
+        ));
+    }
     if let Some(focus) = &details.focus {
         notes += note(format!(
             "{} share one lane, and their similar events one row. `rebound replay` with \
@@ -72,8 +68,8 @@ pub fn section(run: &RunPageData) -> Document {
         noscript { p.note { "The diagram needs scripts. Findings and figures are below." } }
         details {
             summary id="detail" { "Step through the events" }
-            (PreEscaped(include_str!("assets/diagram.html")))
             (notes.html())
+            (PreEscaped(include_str!("assets/diagram.html")))
         }
     })
 }
@@ -97,15 +93,11 @@ pub fn page<'a>(
     }
 }
 
-/// Encodes a timeline as JSON, then zlib, then base64.
+/// Deflates a timeline, and encodes it in base64.
 fn pack(timeline: &Timeline) -> String {
-    let encoder = ZlibEncoder::new(Vec::new(), Compression::default());
-    // Compress while serializing: the JSON alone can take hundreds of megabytes.
-    let mut writer = BufWriter::new(encoder);
-    serde_json::to_writer(&mut writer, timeline).expect("columns of numbers and texts are JSON");
-    let encoder = writer.into_inner().map_err(IntoInnerError::into_error);
-    let deflated = encoder
-        .and_then(ZlibEncoder::finish)
-        .expect("memory can be written");
-    STANDARD.encode(deflated)
+    // The default level takes longer than the run.
+    let mut encoder = ZlibEncoder::new(Vec::new(), Compression::fast());
+    let written = encoder.write_all(&timeline.encode());
+    let deflated = written.and_then(|()| encoder.finish());
+    STANDARD.encode(deflated.expect("memory can be written"))
 }

@@ -13,7 +13,7 @@ use rebound_sim::results::Owner;
 use strum::IntoStaticStr;
 
 /// A whole run, in a size that does not depend on its number of commands.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct RunChart {
     /// The end of the time axis, which starts at zero.
     pub end_ns: u64,
@@ -54,12 +54,14 @@ impl CommandBin {
 }
 
 /// The consecutive states of a node or of an outage.
+#[derive(Clone)]
 pub struct ChartLane {
     pub name: String,
     pub bands: Vec<ChartBand>,
 }
 
 /// A period, or an instant if its ends are equal.
+#[derive(Clone)]
 pub struct ChartBand {
     pub from_ns: u64,
     pub until_ns: u64,

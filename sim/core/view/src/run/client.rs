@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::command::{CommandStatus, TrackedCommand};
 use super::network::TrackedConnection;
-use super::state::{ClientStateReport, ClientStateSummary, OpenCommandReport};
+use super::state::{ClientStateReport, OpenCommandReport, append_commands, describe_connections};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::{ClientId, CommandOutcome};
@@ -123,18 +123,20 @@ impl TrackedClientState {
         }
     }
 
-    /// Returns the text of [`ClientStateReport`] without building it. A client can have thousands of open
-    /// commands, and the text names only the first.
-    pub(crate) fn describe(&self, names: DisplayNames<'_>) -> String {
-        let first = self.open().next().map(|command| command.state(names));
-        let summary = ClientStateSummary {
-            connected_to: &self.connected_to(names, OPEN),
-            connections: self.connection_count(),
-            dialling: &self.connected_to(names, DIALLING),
-            oldest_open: first.as_ref(),
-            open_commands: self.open_commands,
-        };
-        summary.to_string()
+    /// Returns the text of [`ClientStateReport`] without building it, because a client can have
+    /// thousands of open commands. `connections` is from [`Self::describe_connections`].
+    pub(crate) fn describe(&self, names: DisplayNames<'_>, connections: &str) -> String {
+        let mut text = String::with_capacity(128);
+        text.push_str(connections);
+        let oldest = self.open().next().map(|command| command.state(names));
+        append_commands(&mut text, oldest.as_ref(), self.open_commands);
+        text
+    }
+
+    pub(crate) fn describe_connections(&self, names: DisplayNames<'_>) -> String {
+        let open = self.connected_to(names, OPEN);
+        let dialling = self.connected_to(names, DIALLING);
+        describe_connections(&open, self.connection_count(), &dialling)
     }
 
     fn connected_to(&self, names: DisplayNames<'_>, which: usize) -> Vec<String> {
@@ -154,7 +156,7 @@ impl TrackedCommand {
     fn state(&self, names: DisplayNames<'_>) -> OpenCommandReport {
         let now = match self.now {
             CommandStatus::Issued => "issued".to_owned(),
-            CommandStatus::Passed(node) => format!("passed all gates of {}", names.node(node)),
+            CommandStatus::Passed(node) => ["passed all gates of ", names.node(node)].concat(),
             CommandStatus::Postponed(node, gate) => {
                 format!("postponed by {} ({})", names.node(node), gate.name())
             }
@@ -189,7 +191,12 @@ impl TrackedCommand {
             }
         };
         OpenCommandReport {
-            command: format!("{} #{}", self.kind.name(), self.number),
+            command: [
+                self.kind.name(),
+                " #",
+                itoa::Buffer::new().format(self.number),
+            ]
+            .concat(),
             issued_at_ns: self.issued_at.nanos(),
             hops: self.hops,
             bounces: self.bounces,

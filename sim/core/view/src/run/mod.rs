@@ -155,8 +155,8 @@ impl RunState {
             |host| [self.names(), self.names().quoted()].map(|names| names.host(HostId(host)));
         let all = || (0..self.plan.hosts()).map(name).collect();
         let name = self.host_names.get_or_init(all).get(host.0 as usize);
-        name.map_or([DisplayNames::OPERATOR; 2], |spellings| {
-            spellings.each_ref().map(String::as_str)
+        name.map_or([DisplayNames::OPERATOR; 2], |[plain, quoted]| {
+            [plain, quoted]
         })
     }
 

@@ -251,72 +251,46 @@ impl fmt::Display for NodeStateReport {
 impl fmt::Display for ClientStateReport {
     /// `connected to old; GET #131: 12 redirects, 11 bounces, redirected by old to new`
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let summary = ClientStateSummary {
-            connected_to: &self.connected_to,
-            connections: self.connections,
-            dialling: &self.dialling,
-            oldest_open: self.open.first(),
-            open_commands: self.open.len() as u64,
-        };
-        summary.fmt(f)
+        let mut text = describe_connections(&self.connected_to, self.connections, &self.dialling);
+        append_commands(&mut text, self.open.first(), self.open.len() as u64);
+        f.write_str(&text)
     }
 }
 
-/// The part of a [`ClientStateReport`] that its text shows.
-pub(super) struct ClientStateSummary<'a> {
-    pub(super) connected_to: &'a [String],
-    pub(super) connections: u64,
-    pub(super) dialling: &'a [String],
-    /// The oldest open command.
-    pub(super) oldest_open: Option<&'a OpenCommandReport>,
-    /// The number of open commands.
-    pub(super) open_commands: u64,
-}
+/// Returns the first part of a client's state: `connected to old; dials new`.
+pub(super) fn describe_connections(open: &[String], count: u64, dialling: &[String]) -> String {
+    let nodes = format::join_or_count(open, " and ");
+    let connected = if count > open.len() as u64 {
+        format!("{count} connections to {nodes}")
+    } else {
+        format!("connected to {nodes}")
+    };
 
-impl fmt::Display for ClientStateSummary<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut parts = Vec::new();
-        if !self.connected_to.is_empty() {
-            let nodes = format::join_or_count(self.connected_to, " and ");
-            parts.push(if self.connections > self.connected_to.len() as u64 {
-                format!("{} connections to {nodes}", self.connections)
-            } else {
-                format!("connected to {nodes}")
-            });
-        }
-        if !self.dialling.is_empty() {
-            parts.push(format!(
-                "dials {}",
-                format::join_or_count(self.dialling, " and ")
-            ));
-        }
-        if parts.is_empty() {
-            parts.push("not connected".to_owned());
-        }
-
-        match self.oldest_open {
-            None => parts.push("idle".to_owned()),
-            Some(first) => {
-                parts.push(first.to_string());
-                if self.open_commands > 1 {
-                    parts.push(format!("{} more open", self.open_commands - 1));
-                }
-            }
-        }
-        f.write_str(&parts.join("; "))
+    let dials = format!("dials {}", format::join_or_count(dialling, " and "));
+    match (open, dialling) {
+        ([], []) => "not connected".to_owned(),
+        ([], _) => dials,
+        (_, []) => connected,
+        (_, _) => format!("{connected}; {dials}"),
     }
 }
 
-impl fmt::Display for OpenCommandReport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.command, self.now)?;
-        if self.hops > 0 {
-            write!(f, " (redirect {}", self.hops)?;
-            if self.bounces > 0 {
-                write!(f, ", bounce {}", self.bounces)?;
-            }
-            f.write_str(")")?;
+/// Appends the second part of a client's state: the oldest of its `count` open commands.
+pub(super) fn append_commands(text: &mut String, oldest: Option<&OpenCommandReport>, count: u64) {
+    let Some(oldest) = oldest else {
+        return text.push_str("; idle");
+    };
+
+    let mut digits = itoa::Buffer::new();
+    text.extend(["; ", &oldest.command, ": ", &oldest.now]);
+    if oldest.hops > 0 {
+        text.extend([" (redirect ", digits.format(oldest.hops)]);
+        if oldest.bounces > 0 {
+            text.extend([", bounce ", digits.format(oldest.bounces)]);
         }
-        Ok(())
+        text.push(')');
+    }
+    if count > 1 {
+        text.extend(["; ", digits.format(count - 1), " more open"]);
     }
 }

@@ -218,7 +218,7 @@ struct EventFilterKey {
 
 /// A story line whose allocations are reused for the next one.
 #[derive(Clone)]
-struct StoryLineBuffer {
+pub(crate) struct StoryLineBuffer {
     line: StoryLine,
     /// Keeps the allocation of `other` while the line has none.
     spare: String,
@@ -231,6 +231,15 @@ impl Default for StoryLineBuffer {
             line,
             spare: String::new(),
         }
+    }
+}
+
+impl StoryLineBuffer {
+    /// Like [`render_line`], without allocating.
+    pub(crate) fn render(&mut self, run: &RunState, record: &Record) -> &StoryLine {
+        let scope = filter_key(run.names(), &record.event);
+        write_line(run, record, &scope, true, self);
+        &self.line
     }
 }
 

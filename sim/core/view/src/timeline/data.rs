@@ -1,11 +1,10 @@
 //! The data types of the timeline chart in a run's HTML report.
 //!
-//! They are serialized as JSON for the scripts of a page from the same build. The format is not
-//! stable.
+//! They are encoded for the scripts of a page from the same build. The format is not stable.
 
 use serde::Serialize;
 
-use super::templates::{InternedText, TextTemplateTable};
+use super::templates::TextTemplateTable;
 use crate::story::StoryKind;
 use rebound_engine::Time;
 use strum::VariantNames;
@@ -15,10 +14,8 @@ use strum::VariantNames;
 pub struct Timeline {
     /// The end of the run.
     pub end: u64,
-    /// The interval whose events are included.
+    /// The interval whose events are included. It ends early if the timeline is full.
     pub window: TimeWindow,
-    /// The number of events in the window that were dropped by the size limit.
-    pub left_out: u64,
     /// Nodes, then clients, then Sentinels, then the operator.
     pub lanes: Vec<TimelineLane>,
     /// The names of event kinds, indexed by [`ColumnarEvents::kind`].
@@ -28,8 +25,10 @@ pub struct Timeline {
     /// The text templates that events, states and bands refer to.
     pub texts: TextTemplateTable,
     /// All events in the window.
+    #[serde(skip)]
     pub events: ColumnarEvents,
     /// The state of each host over time, as text.
+    #[serde(skip)]
     pub states: ColumnarHostStates,
     /// The state intervals of nodes and Sentinels.
     pub bands: Vec<TimelineStateBand>,
@@ -37,6 +36,46 @@ pub struct Timeline {
     pub undelivered: Vec<UndeliveredMessage>,
     /// The findings, most important first.
     pub findings: Vec<TimelineFindingMarker>,
+}
+
+impl Timeline {
+    /// Returns a line of JSON, followed by the columns in the order in which `decode.js` reads them.
+    pub fn encode(&self) -> Vec<u8> {
+        let Timeline { events, states, .. } = self;
+        let mut bytes = serde_json::to_vec(self).expect("numbers and texts are JSON");
+        bytes.push(b'\n');
+
+        write_column(&mut bytes, &events.since_last, u64::from);
+        write_column(&mut bytes, &events.kind, u64::from);
+        write_column(&mut bytes, &events.class, |class| class as u64);
+        write_column(&mut bytes, &events.lane, u64::from);
+        write_column(&mut bytes, &events.other, u64::from);
+        write_column(&mut bytes, &events.took, u64::from);
+        write_column(&mut bytes, &events.progress, |progress| progress as u64);
+        write_column(&mut bytes, &events.command, u64::from);
+        write_column(&mut bytes, &events.decided, u64::from);
+        write_column(&mut bytes, &events.hop, u64::from);
+        write_column(&mut bytes, &events.sentence, u64::from);
+        write_column(&mut bytes, &events.numbers, u64::from);
+
+        write_column(&mut bytes, &states.lane, u64::from);
+        write_column(&mut bytes, &states.after, u64::from);
+        write_column(&mut bytes, &states.sentence, u64::from);
+        write_column(&mut bytes, &states.numbers, u64::from);
+        bytes
+    }
+}
+
+/// Appends the length of `column` and its values, each in LEB128.
+fn write_column<T: Copy>(bytes: &mut Vec<u8>, column: &[T], to_number: impl Fn(T) -> u64) {
+    let numbers = column.iter().map(|value| to_number(*value));
+    for mut number in std::iter::once(column.len() as u64).chain(numbers) {
+        while number >= 0x80 {
+            bytes.push(number as u8 | 0x80);
+            number >>= 7;
+        }
+        bytes.push(number as u8);
+    }
 }
 
 /// The position of a finding on the timeline.
@@ -58,11 +97,18 @@ pub struct TimeWindow {
 }
 
 impl TimeWindow {
+    /// The whole run.
+    pub const WHOLE: TimeWindow = TimeWindow {
+        from: 0,
+        until: None,
+    };
+
     pub(super) fn contains(self, at: Time) -> bool {
         at.nanos() >= self.from && !self.is_over(at)
     }
 
-    pub(super) fn is_over(self, at: Time) -> bool {
+    /// Returns whether the window has ended by `at`.
+    pub fn is_over(self, at: Time) -> bool {
         self.until.is_some_and(|until| at.nanos() >= until)
     }
 }
@@ -74,8 +120,6 @@ pub struct TimelineLane {
     pub name: String,
     /// The host's kind.
     pub kind: TimelineLaneKind,
-    /// For a flagged client, the index of its first finding in [`Timeline::findings`].
-    pub flagged: Option<u32>,
 }
 
 /// The kind of host that a lane shows.
@@ -93,8 +137,9 @@ pub enum TimelineLaneKind {
 }
 
 /// The class of a message, which decides how its arrow is drawn.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, VariantNames)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, VariantNames)]
 #[repr(u8)]
+#[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum TimelineEventClass {
     /// An event that is not a message.
@@ -113,12 +158,6 @@ pub enum TimelineEventClass {
     Replication,
 }
 
-impl Serialize for TimelineEventClass {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_u8(*self as u8)
-    }
-}
-
 /// The effect of an event on an application's command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u8)]
@@ -135,19 +174,11 @@ pub enum CommandEventKind {
     Failed,
 }
 
-impl Serialize for CommandEventKind {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_u8(*self as u8)
-    }
-}
-
 /// Events in columnar form, in time order. Index `i` of each column describes event `i`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ColumnarEvents {
     /// The time, delta-encoded.
     pub since_last: Vec<u64>,
-    /// The record number in the trace, delta-encoded.
-    pub number: Vec<u64>,
     /// The discriminant of the [`StoryKind`].
     pub kind: Vec<u8>,
     /// The message class.
@@ -172,16 +203,12 @@ pub struct ColumnarEvents {
     pub sentence: Vec<u32>,
     /// The numbers that fill the templates of all events, concatenated.
     pub numbers: Vec<u64>,
-    #[serde(skip)]
     last_at: u64,
-    #[serde(skip)]
-    last_number: u64,
 }
 
 /// One event, before it is split into columns.
 pub(super) struct TimelineEventRow {
     pub at: u64,
-    pub number: u64,
     pub kind: StoryKind,
     pub class: TimelineEventClass,
     pub lane: u32,
@@ -190,7 +217,7 @@ pub(super) struct TimelineEventRow {
     pub progress: CommandEventKind,
     pub command: Option<u32>,
     pub decided_by: Option<u32>,
-    pub text: InternedText,
+    pub sentence: u32,
 }
 
 impl ColumnarEvents {
@@ -204,8 +231,6 @@ impl ColumnarEvents {
         let index = self.len();
         self.since_last.push(row.at - self.last_at);
         self.last_at = row.at;
-        self.number.push(row.number - self.last_number);
-        self.last_number = row.number;
         self.kind.push(row.kind as u8);
         self.class.push(row.class);
         self.lane.push(row.lane);
@@ -216,8 +241,7 @@ impl ColumnarEvents {
             .push(row.command.map_or(0, |command| u64::from(command) + 1));
         self.decided.push(row.decided_by.map_or(0, |by| index - by));
         self.hop.push(0);
-        self.sentence.push(row.text.sentence);
-        self.numbers.extend(row.text.numbers);
+        self.sentence.push(row.sentence);
     }
 
     pub(super) fn mark_hop(&mut self, row: u32, hops: u32, bounce: bool) {
@@ -226,7 +250,7 @@ impl ColumnarEvents {
 }
 
 /// Host states in columnar form, ordered by their start.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ColumnarHostStates {
     /// The host's lane.
     pub lane: Vec<u32>,
@@ -236,17 +260,15 @@ pub struct ColumnarHostStates {
     pub sentence: Vec<u32>,
     /// The numbers that fill the templates of all states, concatenated.
     pub numbers: Vec<u64>,
-    #[serde(skip)]
     last_after: u32,
 }
 
 impl ColumnarHostStates {
-    pub(super) fn push(&mut self, lane: u32, after: u32, text: &InternedText) {
+    pub(super) fn push(&mut self, lane: u32, after: u32, sentence: u32) {
         self.lane.push(lane);
         self.after.push(after - self.last_after);
         self.last_after = after;
-        self.sentence.push(text.sentence);
-        self.numbers.extend(&text.numbers);
+        self.sentence.push(sentence);
     }
 }
 

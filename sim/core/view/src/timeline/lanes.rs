@@ -1,6 +1,8 @@
 //! Assigns each host to a lane (a horizontal track) of the timeline chart.
 
-use super::{TimelineFindingMarker, TimelineLane, TimelineLaneKind};
+use std::borrow::Cow;
+
+use super::{TimelineLane, TimelineLaneKind};
 use crate::focus::ClusterFocus;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::{HostRole, Plan};
@@ -49,32 +51,29 @@ impl TimelineLaneLayout {
         }
     }
 
+    /// Returns the words of a row. In the shared lane they begin with `who`: the node, or the
+    /// number of nodes.
+    pub(super) fn words_in<'w>(&self, lane: u32, who: &str, words: &'w str) -> Cow<'w, str> {
+        if self.other_nodes == Some(lane) {
+            format!("({who}) {words}").into()
+        } else {
+            words.into()
+        }
+    }
+
     /// Returns the lanes in order.
-    pub(super) fn describe(
-        &self,
-        plan: &Plan,
-        findings: &[TimelineFindingMarker],
-    ) -> Vec<TimelineLane> {
-        let flagged = |lane| findings.iter().position(|mark| mark.lane == Some(lane));
+    pub(super) fn describe(&self, plan: &Plan) -> Vec<TimelineLane> {
         let names = plan.names();
-        let client = |client: u32| TimelineLane {
-            name: names.client(ClientId(client)),
-            kind: TimelineLaneKind::Client,
-            flagged: flagged(self.first_client + client).map(|place| place as u32),
-        };
-        let other = |name: String, kind| TimelineLane {
-            name,
-            kind,
-            flagged: None,
-        };
-        let sentinels = plan.sentinels().map(|sentinel| names.sentinel(sentinel));
+        let lane = |name: String, kind| TimelineLane { name, kind };
         let nodes = self.shown_nodes.iter().map(|node| names.node(*node));
+        let clients = (0..plan.clients()).map(|client| names.client(ClientId(client)));
+        let sentinels = plan.sentinels().map(|sentinel| names.sentinel(sentinel));
         nodes
             .chain(self.other_nodes.map(|_| "other nodes"))
-            .map(|name| other(name.to_owned(), TimelineLaneKind::Node))
-            .chain((0..plan.clients()).map(client))
-            .chain(sentinels.map(|name| other(name, TimelineLaneKind::Sentinel)))
-            .chain([other("the operator".to_owned(), TimelineLaneKind::Operator)])
+            .map(|name| lane(name.to_owned(), TimelineLaneKind::Node))
+            .chain(clients.map(|name| lane(name, TimelineLaneKind::Client)))
+            .chain(sentinels.map(|name| lane(name, TimelineLaneKind::Sentinel)))
+            .chain([lane("the operator".to_owned(), TimelineLaneKind::Operator)])
             .collect()
     }
 }

@@ -27,7 +27,8 @@ use crate::focus::ClusterFocus;
 use crate::format::Describe;
 use crate::run::{ChangedHost, RunState};
 use crate::story::{
-    self, EventGroupId, EventGrouper, EventGroupingDecision, StoryKind, is_handshake,
+    self, EventGroupId, EventGrouper, EventGroupingDecision, StoryKind, StoryLineBuffer,
+    is_handshake,
 };
 use bands::StateBandTracker;
 use lanes::TimelineLaneLayout;
@@ -42,19 +43,21 @@ use rebound_sim::valkey::{Behaviour, BusKind, BusMessage, Flags, Message, Reply,
 use strum::VariantNames;
 
 use sentinel::TrackedSentinelState;
-use templates::InternedText;
 
 /// A sink that builds a [`Timeline`] during a run.
 pub struct TimelineBuilder {
     run: RunState,
     lanes: TimelineLaneLayout,
     window: TimeWindow,
-    left_out: u64,
     texts: TextTemplateTable,
     events: ColumnarEvents,
     states: ColumnarHostStates,
     /// The last entry of `states` for each lane.
-    latest_states: Vec<Option<InternedText>>,
+    latest_states: Vec<String>,
+    /// The description of each client's connections, until they change.
+    connections: Vec<Option<String>>,
+    /// Reused for each row.
+    line: StoryLineBuffer,
     bands: StateBandTracker,
     sentinels: Vec<TrackedSentinelState>,
     primaries: PrimaryTracker,
@@ -71,8 +74,8 @@ pub struct TimelineBuilder {
 }
 
 impl TimelineBuilder {
-    /// The maximum number of events in a timeline. Browsers become slow well before it.
-    pub(crate) const MOST_EVENTS: usize = 500_000;
+    /// A timeline ends with the instant at which it has this many events. More make browsers slow.
+    const MOST_EVENTS: u32 = 500_000;
 
     /// Creates a builder for a run of `plan` under `version` that keeps the events in `window`.
     /// The nodes outside `focus` share one lane.
@@ -86,11 +89,12 @@ impl TimelineBuilder {
         let mut builder = TimelineBuilder {
             run: RunState::new(plan, version),
             window,
-            left_out: 0,
             texts: TextTemplateTable::default(),
             events: ColumnarEvents::default(),
             states: ColumnarHostStates::default(),
-            latest_states: vec![None; lanes.operator as usize + 1],
+            latest_states: vec![String::new(); lanes.operator as usize + 1],
+            connections: vec![None; plan.clients() as usize],
+            line: StoryLineBuffer::default(),
             bands: StateBandTracker::new(lanes.operator as usize, lanes.of_nodes.clone()),
             sentinels: vec![TrackedSentinelState::default(); plan.sentinels().count()],
             primaries: PrimaryTracker::new(plan),
@@ -104,7 +108,7 @@ impl TimelineBuilder {
             lanes,
         };
 
-        builder.update_stale_lanes(true);
+        builder.update_stale_lanes();
         for client in 0..plan.clients() {
             builder.update_client(ClientId(client));
         }
@@ -116,7 +120,7 @@ impl TimelineBuilder {
         let end = Time(report.virtual_ns).max(self.run.at());
         let window = self.window;
         // Changes of the last instant and the summaries of groups are still to be written.
-        self.update_stale_lanes(self.keeps_states(self.run.at()));
+        self.update_stale_lanes();
         self.write_summaries();
 
         let mut undelivered = self.run.network.undelivered_messages();
@@ -155,12 +159,11 @@ impl TimelineBuilder {
         });
         let findings: Vec<TimelineFindingMarker> = findings.collect();
 
-        let lanes = self.lanes.describe(self.run.plan(), &findings);
+        let lanes = self.lanes.describe(self.run.plan());
         let bands = self.bands.finish(end, self.run.names(), &mut self.texts);
         Timeline {
             end: end.nanos(),
             window: self.window,
-            left_out: self.left_out,
             lanes,
             kinds: StoryKind::ALL.map(StoryKind::name).to_vec(),
             classes: TimelineEventClass::VARIANTS,
@@ -199,10 +202,11 @@ impl TimelineBuilder {
         }
     }
 
-    /// Updates the bands of the stale lanes, which cover the whole run. If `kept`, also records
-    /// their states for the cursor.
-    fn update_stale_lanes(&mut self, kept: bool) {
+    /// Updates the bands of the stale lanes, which cover the whole run, and records their states
+    /// if the cursor can reach them.
+    fn update_stale_lanes(&mut self) {
         let at = self.run.at();
+        let kept = !self.window.is_over(at);
         for index in 0..self.stale_lanes.len() {
             let lane = self.stale_lanes[index];
             let state = if let Some(&node) = self.lanes.shown_nodes.get(lane as usize) {
@@ -214,7 +218,7 @@ impl TimelineBuilder {
                 if kept { state } else { None }
             };
             if let Some(state) = state {
-                self.record_state(lane, &state);
+                self.record_state(lane, state);
             }
         }
         self.stale_lanes.clear();
@@ -228,22 +232,6 @@ impl TimelineBuilder {
         let band = is_down.then(|| (StateBandKind::Fault, state.clone()));
         (self.bands).set_bands(lane, band.into_iter().collect(), 0, self.run.at());
         Some(state)
-    }
-
-    /// Returns whether the cursor can reach a state that begins at `at`, which it cannot after the
-    /// last kept event.
-    fn keeps_states(&self, at: Time) -> bool {
-        !self.window.is_over(at) && (self.events.len() as usize) < TimelineBuilder::MOST_EVENTS
-    }
-
-    /// Returns the words of a row. In the shared lane they begin with `who`: the node, or the
-    /// number of nodes.
-    fn words_in_lane(&self, who: &str, words: String, lane: u32) -> String {
-        if self.lanes.other_nodes == Some(lane) {
-            format!("({who}) {words}")
-        } else {
-            words
-        }
     }
 
     /// Gives the first row of each group the summary of all its events.
@@ -260,25 +248,29 @@ impl TimelineBuilder {
                 Some(count) => crate::format::grouped(count as u64),
                 None => line.who,
             };
-            let words = self.words_in_lane(&who, line.words, self.events.lane[row]);
+            let words = self
+                .lanes
+                .words_in(self.events.lane[row], &who, &line.words);
             self.events.sentence[row] = self.texts.intern(&words);
         }
     }
 
     fn update_client(&mut self, client: ClientId) {
-        self.record_state(
-            self.lanes.lane_of(HostRole::Client(client)),
-            &self.run.client(client).describe(self.run.names()),
-        );
+        let names = self.run.names();
+        let tracked = self.run.client(client);
+        let connections = self.connections[client.0 as usize]
+            .get_or_insert_with(|| tracked.describe_connections(names));
+        let state = tracked.describe(names, connections);
+        self.record_state(self.lanes.lane_of(HostRole::Client(client)), state);
     }
 
     /// Records a lane's state after the latest row, unless it is unchanged.
-    fn record_state(&mut self, lane: u32, state: &str) {
-        let text = self.texts.intern_template(state);
+    fn record_state(&mut self, lane: u32, state: String) {
         let latest = &mut self.latest_states[lane as usize];
-        if latest.as_ref() != Some(&text) {
-            self.states.push(lane, self.events.len(), &text);
-            *latest = Some(text);
+        if *latest != state {
+            let sentence = self.texts.intern_template(&state, &mut self.states.numbers);
+            self.states.push(lane, self.events.len(), sentence);
+            *latest = state;
         }
     }
 
@@ -303,8 +295,14 @@ impl TimelineBuilder {
                         self.stale_lanes.push(lane);
                     }
                 }
-                ChangedHost::Client(client) if updates_clients => self.update_client(client),
-                ChangedHost::Client(_) => {}
+                ChangedHost::Client(client) => {
+                    if matches!(event, Event::Net(_)) {
+                        self.connections[client.0 as usize] = None;
+                    }
+                    if updates_clients {
+                        self.update_client(client);
+                    }
+                }
             }
         }
     }
@@ -313,15 +311,15 @@ impl TimelineBuilder {
     fn add_loss(&mut self, loss: &PacketLoss<Message>) {
         let from = self.lane_of(loss.from);
         let to = self.lane_of(loss.to);
-        if !self.window.contains(loss.sent_at) || !self.keeps_states(loss.sent_at) || from == to {
+        if !self.window.contains(loss.sent_at) || from == to {
             return;
         }
 
         let mut class = TimelineEventClass::Handshake;
         if let LostPacket::Message(message) = loss.packet {
-            let hides =
-                |it: &EventGrouper| it.hides_message(&self.run, [loss.from, loss.to], &message);
-            if self.grouper.as_ref().is_some_and(hides) {
+            if let Some(grouper) = &self.grouper
+                && grouper.hides_message(&self.run, [loss.from, loss.to], &message)
+            {
                 return;
             }
             class = self.event_class(loss.from, loss.to, message);
@@ -340,7 +338,6 @@ impl TimelineBuilder {
 
     /// Adds a row for a record in the window.
     fn add(&mut self, record: &Record, placement: EventGroupingDecision) {
-        let line = story::render_line(&self.run, record);
         self.records.push(self.run.records());
         let row = self.events.len();
 
@@ -401,17 +398,18 @@ impl TimelineBuilder {
         let subject = self.lane_of(subject);
         let other = other.map(|host| self.lane_of(host));
 
+        let line = self.line.render(&self.run, record);
         // The words of a group's first row are filled in at the end, by `write_summaries`.
         let words = if let EventGroupingDecision::Opens(id) = placement {
             self.summaries.push((id, row as usize));
-            String::new()
+            "".into()
         } else {
-            self.words_in_lane(&line.who, line.words, subject)
+            self.lanes.words_in(subject, &line.who, &line.words)
         };
+        let sentence = self.texts.intern_template(&words, &mut self.events.numbers);
 
         self.events.push(data::TimelineEventRow {
             at: record.at.nanos(),
-            number: self.run.records(),
             kind: line.kind,
             class,
             lane: subject,
@@ -420,7 +418,7 @@ impl TimelineBuilder {
             progress,
             command: line.command,
             decided_by,
-            text: self.texts.intern_template(&words),
+            sentence,
         });
         if let Event::Client(_, ClientEvent::Hop { hops, bounce, .. }) = record.event {
             self.events.mark_hop(row, hops, bounce);
@@ -436,7 +434,11 @@ impl Sink for TimelineBuilder {
     fn record(&mut self, record: &Record) {
         // The previous instant is over, so the changes that waited for its end are applied.
         if record.at > self.run.at() {
-            self.update_stale_lanes(self.keeps_states(self.run.at()));
+            self.update_stale_lanes();
+            if self.events.len() >= TimelineBuilder::MOST_EVENTS && !self.window.is_over(record.at)
+            {
+                self.window.until = Some(record.at.nanos());
+            }
         }
         self.run.observe(record);
 
@@ -448,21 +450,16 @@ impl Sink for TimelineBuilder {
             }
         }
 
-        // No row is added after the window, or once the timeline has `MOST_EVENTS` rows.
-        let kept = self.keeps_states(record.at);
         let is_in_window = self.window.contains(record.at);
         let placement = self
             .grouper
             .as_mut()
             .map_or(EventGroupingDecision::Alone, |grouper| {
-                grouper.place_record(&self.run, record, is_in_window && kept)
+                grouper.place_record(&self.run, record, is_in_window)
             });
-        if is_in_window && placement != EventGroupingDecision::Hidden {
-            if kept {
-                self.add(record, placement);
-            } else {
-                self.left_out += 1;
-            }
+        let is_hidden = placement == EventGroupingDecision::Hidden;
+        if is_in_window && !is_hidden {
+            self.add(record, placement);
         }
 
         if let Event::Sentinel {
@@ -480,14 +477,11 @@ impl Sink for TimelineBuilder {
                 .set_bands(lane, sentinel.current_bands(names), 0, record.at);
         }
 
-        self.note_changed_hosts(
-            &record.event,
-            kept && placement != EventGroupingDecision::Hidden,
-        );
+        self.note_changed_hosts(&record.event, !is_hidden && !self.window.is_over(record.at));
 
         // One fault can change thousands of paths, so hidden records wait for the end of the instant.
-        if placement != EventGroupingDecision::Hidden {
-            self.update_stale_lanes(kept);
+        if !is_hidden {
+            self.update_stale_lanes();
         }
     }
 

@@ -4,67 +4,60 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
+use xxhash_rust::xxh3::xxh3_128;
 
 /// The placeholder for a number in a template.
 const PLACEHOLDER: char = '\u{1}';
-
-/// A template index and the numbers that fill it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct InternedText {
-    pub sentence: u32,
-    pub numbers: Vec<u64>,
-}
 
 /// Text templates, in which U+0001 is the placeholder for a number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct TextTemplateTable {
     /// The templates, in order of first use.
     pub sentences: Vec<String>,
+    /// The index of each template by its hash. Templates share long prefixes, and compare slowly.
     #[serde(skip)]
-    places: BTreeMap<String, u32>,
+    places: BTreeMap<u128, u32>,
+    /// The latest template, whose allocation is reused.
+    #[serde(skip)]
+    template: String,
 }
 
 impl TextTemplateTable {
-    /// Splits `text` into a template and numbers. Digits that would not survive parsing, such as
-    /// `007`, stay in the template.
-    pub(super) fn intern_template(&mut self, text: &str) -> InternedText {
-        let mut sentence = String::with_capacity(text.len());
-        let mut numbers = Vec::new();
+    /// Appends the numbers of `text` to `numbers`, and returns the index of its template. Digits
+    /// that would not survive parsing, such as `007`, stay in the template.
+    pub(super) fn intern_template(&mut self, text: &str, numbers: &mut Vec<u64>) -> u32 {
+        let mut template = std::mem::take(&mut self.template);
+        template.clear();
+
         let mut rest = text;
-        while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {
+        while let Some(start) = rest.bytes().position(|byte| byte.is_ascii_digit()) {
             let (before, from) = rest.split_at(start);
-            let length = from
-                .find(|c: char| !c.is_ascii_digit())
-                .unwrap_or(from.len());
+            let length = from.bytes().take_while(u8::is_ascii_digit).count();
             let (digits, after) = from.split_at(length);
-            sentence.push_str(before);
+            template.push_str(before);
             // JavaScript's numbers are exact up to 2^53.
             match digits.parse() {
                 Ok(number) if length < 16 && (length == 1 || !digits.starts_with('0')) => {
-                    sentence.push(PLACEHOLDER);
+                    template.push(PLACEHOLDER);
                     numbers.push(number);
                 }
-                Ok(_) | Err(_) => sentence.push_str(digits),
+                Ok(_) | Err(_) => template.push_str(digits),
             }
             rest = after;
         }
-        sentence.push_str(rest);
-        InternedText {
-            sentence: self.index_of(sentence),
-            numbers,
-        }
+        template.push_str(rest);
+
+        let index = self.intern(&template);
+        self.template = template;
+        index
     }
 
     /// Interns `text` without extracting its numbers.
     pub(super) fn intern(&mut self, text: &str) -> u32 {
-        self.index_of(text.to_owned())
-    }
-
-    fn index_of(&mut self, sentence: String) -> u32 {
-        let next = self.sentences.len() as u32;
-        *self.places.entry(sentence).or_insert_with_key(|sentence| {
-            self.sentences.push(sentence.clone());
-            next
+        let place = self.places.entry(xxh3_128(text.as_bytes()));
+        *place.or_insert_with(|| {
+            self.sentences.push(text.to_owned());
+            self.sentences.len() as u32 - 1
         })
     }
 }
@@ -92,13 +85,12 @@ mod tests {
     #[test]
     fn sentences_are_shared_and_numbers_are_not_lost() {
         let mut texts = TextTemplateTable::default();
-        let one = texts.intern_template("redirect 2 of GET #131 at 1.5s");
-        let other = texts.intern_template("redirect 17 of GET #0 at 3.25s");
-        assert_eq!(one.sentence, other.sentence);
-        assert_eq!(one.numbers, [2, 131, 1, 5]);
-        assert_eq!(other.numbers, [17, 0, 3, 25]);
-        let odd = texts.intern_template("1.005s, 12345678901234567890");
-        assert_eq!(odd.numbers, [1]);
+        let mut numbers = Vec::new();
+        let one = texts.intern_template("redirect 2 of GET #131 at 1.5s", &mut numbers);
+        let other = texts.intern_template("redirect 17 of GET #0 at 3.25s", &mut numbers);
+        assert_eq!(one, other);
+        texts.intern_template("1.005s, 12345678901234567890", &mut numbers);
+        assert_eq!(numbers, [2, 131, 1, 5, 17, 0, 3, 25, 1]);
 
         assert_eq!(
             texts.sentences,

@@ -6,10 +6,7 @@ use super::templates::fill_template;
 use super::*;
 use rebound_sim::world::ScenarioRunner;
 
-const WHOLE: TimeWindow = TimeWindow {
-    from: 0,
-    until: None,
-};
+const WHOLE: TimeWindow = TimeWindow::WHOLE;
 
 fn plan(name: &str) -> Arc<Plan> {
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -41,7 +38,7 @@ fn every_record_is_an_event_in_its_own_words() {
     let (timeline, records, _) = timeline(slow_hand_over(), 1, WHOLE);
     let events = &timeline.events;
     assert_eq!(events.len() as usize, records.len());
-    assert_eq!(timeline.left_out, 0);
+    assert_eq!(timeline.window, WHOLE);
     let plan = slow_hand_over();
     let mut run = RunState::new(&plan, plan.version);
     let mut numbers = events.numbers.iter();
@@ -65,6 +62,32 @@ fn every_record_is_an_event_in_its_own_words() {
 }
 
 #[test]
+fn the_last_state_of_a_client_is_the_one_that_replay_reports() {
+    let window = TimeWindow {
+        from: 0,
+        until: Some(2_000_000_000),
+    };
+    let (timeline, records, _) = timeline(slow_hand_over(), 1, window);
+    let states = &timeline.states;
+    let mut numbers = states.numbers.iter();
+    let mut latest = vec![String::new(); timeline.lanes.len()];
+    for (lane, sentence) in states.lane.iter().zip(&states.sentence) {
+        let template = &timeline.texts.sentences[*sentence as usize];
+        latest[*lane as usize] = fill_template(template, &mut numbers);
+    }
+
+    let plan = slow_hand_over();
+    let mut run = RunState::new(&plan, plan.version);
+    for record in records.iter().filter(|record| window.contains(record.at)) {
+        run.observe(record);
+    }
+    for (client, _) in run.clients() {
+        let lane = plan.nodes.len() + client.0 as usize;
+        assert_eq!(latest[lane], run.client_state(client).to_string());
+    }
+}
+
+#[test]
 fn each_redirect_that_is_followed_is_an_arrow_with_its_number_and_its_gate() {
     let (timeline, _, report) = timeline(slow_hand_over(), 1, WHOLE);
     let events = &timeline.events;
@@ -81,7 +104,7 @@ fn each_redirect_that_is_followed_is_an_arrow_with_its_number_and_its_gate() {
         }
     }
     assert_eq!((arrows, bounces), (report.hops.total, report.bounces.total));
-    let flagged = timeline.lanes.iter().filter(|lane| lane.flagged.is_some());
+    let flagged = timeline.findings.iter().filter_map(|finding| finding.lane);
     assert!(flagged.count() > 3);
 }
 

@@ -1,13 +1,25 @@
 // What is packed in the page: columns of numbers with a table of sentences. Here they become
 // typed arrays, in which the same place is one event.
 
-/** Inflates the base64 text of a packed picture. */
+/** Inflates the base64 text of a packed picture: a line of JSON, and then columns in LEB128. */
 async function unpacked(base64) {
   const binary = atob(base64);
-  const bytes = new Uint8Array(binary.length);
-  for (let i = 0; i < binary.length; i++) bytes[i] = binary.charCodeAt(i);
-  const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate"));
-  return JSON.parse(await new Response(stream).text());
+  const deflated = new Uint8Array(binary.length);
+  for (let i = 0; i < binary.length; i++) deflated[i] = binary.charCodeAt(i);
+  const stream = new Blob([deflated]).stream().pipeThrough(new DecompressionStream("deflate"));
+  const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
+
+  let place = bytes.indexOf("\n".charCodeAt(0)) + 1;
+  const picture = JSON.parse(new TextDecoder().decode(bytes.subarray(0, place)));
+  const nextNumber = () => {
+    let number = 0;
+    for (let scale = 1; ; scale *= 128) {
+      const byte = bytes[place++];
+      number += (byte & 127) * scale;
+      if (!(byte & 128)) return number;
+    }
+  };
+  return new Run(picture, (Type) => new Type(nextNumber()).map(nextNumber));
 }
 
 const GAP = "\u0001";
@@ -43,54 +55,46 @@ class Texts {
 
 /** The run, ready to be drawn. */
 class Run {
-  constructor(picture) {
-    const { events, states } = picture;
+  /** `column` reads the next column, in the order of `Timeline::encode`. */
+  constructor(picture, column) {
     this.end = picture.end;
     this.window = picture.window;
-    this.leftOut = picture.left_out;
     this.lanes = picture.lanes;
     this.kinds = picture.kinds;
     this.classes = picture.classes;
     this.texts = new Texts(picture.texts.sentences);
-    const count = events.kind.length;
-    this.count = count;
-    this.at = summed(events.since_last, Float64Array);
-    this.number = summed(events.number, Float64Array);
-    this.kind = Uint8Array.from(events.kind);
-    this.messageClass = Uint8Array.from(events.class);
-    this.lane = Uint32Array.from(events.lane);
-    this.other = Int32Array.from(events.other, (lane) => lane - 1);
-    this.took = Float64Array.from(events.took);
-    this.progress = Uint8Array.from(events.progress);
-    this.sent = new Float64Array(count);
-    this.decided = new Int32Array(count);
-    let slowest = 0;
-    for (let i = 0; i < count; i++) {
-      const travelled = this.isMessage(i) ? this.took[i] : 0;
-      this.sent[i] = this.at[i] - travelled;
-      slowest = Math.max(slowest, travelled);
-      this.decided[i] = events.decided[i] ? i - events.decided[i] : -1;
-    }
-    /** No message travelled longer. */
-    this.slowest = slowest;
-    this.command = Float64Array.from(events.command, (command) => command - 1);
-    this.hop = Uint32Array.from(events.hop, (hop) => hop >> 1);
-    this.bounce = Uint8Array.from(events.hop, (hop) => hop & 1);
-    this.sentence = Uint32Array.from(events.sentence);
-    this.numbers = events.numbers;
+    this.at = summed(column(Float64Array));
+    this.count = this.at.length;
+    this.kind = column(Uint8Array);
+    this.messageClass = column(Uint8Array);
+    this.lane = column(Uint32Array);
+    this.other = column(Int32Array).map((lane) => lane - 1);
+    this.took = column(Float64Array);
+    this.progress = column(Uint8Array);
+    this.command = column(Float64Array);
+    this.decided = column(Int32Array).map((distance, i) => (distance ? i - distance : -1));
+    const hops = column(Uint32Array);
+    this.hop = hops.map((hop) => hop >> 1);
+    this.bounce = hops.map((hop) => hop & 1);
+    this.sentence = column(Uint32Array);
+    this.numbers = column(Float64Array);
     this.offset = this.texts.offsets(this.sentence);
+    this.sent = this.at.map((at, i) => (this.isMessage(i) ? at - this.took[i] : at));
+    /** No message travelled longer. */
+    this.slowest = this.at.reduce((slowest, at, i) => Math.max(slowest, at - this.sent[i]), 0);
     this.undelivered = picture.undelivered;
     this.bands = picture.bands;
     /** What checks found, the most important first. */
     this.findings = picture.findings;
     this.statesOf = this.lanes.map(() => ({ after: [], row: [] }));
-    const after = summed(states.after, Uint32Array);
-    states.lane.forEach((lane, i) => {
+    const stateLanes = column(Uint32Array);
+    const after = summed(column(Uint32Array));
+    stateLanes.forEach((lane, i) => {
       this.statesOf[lane].after.push(after[i]);
       this.statesOf[lane].row.push(i);
     });
-    this.stateColumns = states;
-    this.stateOffset = this.texts.offsets(states.sentence);
+    this.stateColumns = { sentence: column(Uint32Array), numbers: column(Float64Array) };
+    this.stateOffset = this.texts.offsets(this.stateColumns.sentence);
     this.laneOf = new Map(this.lanes.map((lane, i) => [lane.name, i]));
     this.clients = this.lanes.flatMap((lane, i) => (lane.kind === "client" ? [i] : []));
     this.followCommands();
@@ -120,7 +124,7 @@ class Run {
       add(this.lane[i], this.at[i] - this.took[i], this.at[i], progress === FAILED);
     }
     // Of a part of a run nobody knows how they end.
-    const whole = this.window.until === null && !this.leftOut;
+    const whole = this.window.until === null;
     for (const i of open.values()) add(this.lane[i], this.at[i], this.end, whole);
     this.ended = Uint32Array.from(ended);
   }
@@ -156,14 +160,9 @@ class Run {
   }
 }
 
-function summed(differences, Type) {
-  const sums = new Type(differences.length);
+function summed(differences) {
   let sum = 0;
-  for (let i = 0; i < differences.length; i++) {
-    sum += differences[i];
-    sums[i] = sum;
-  }
-  return sums;
+  return differences.map((difference) => (sum += difference));
 }
 
 /** The first place of an ascending list whose value is above `value`. */
