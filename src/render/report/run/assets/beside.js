@@ -24,15 +24,7 @@ class Beside {
     for (const part of [load, ...load.querySelectorAll("[id]")]) part.removeAttribute("id");
     const last = diagram.others.at(-1)?.load.box ?? first;
     last.after(load);
-    this.load = new Load(load, name, run, this.lanes.nodes, diagram.view, (event) => diagram.look(diagram.lastUntil(run.at[event]), run.lane[event]));
-  }
-
-  /** Takes over the clients and the filter of the first run: lanes have the same numbers in both. */
-  follow() {
-    const { lanes, filter } = this.diagram;
-    this.lanes.take(lanes);
-    this.filter.follow({ ...filter, kinds: filter.wanted });
-    this.filter.apply();
+    this.load = new Load(load, name, run, this.lanes.nodes, diagram.view, (event) => diagram.look(run.at[event], run.lane[event]));
   }
 
   /** Draws the run with its cursor where the first run's is. */

@@ -68,7 +68,6 @@ class Drawing {
     const height = lanes.height;
     this.colour = fitted(canvas, context, height);
     this.font = getComputedStyle(document.body).fontFamily;
-    view.left = 0;
     view.width = width;
     this.axis(width, height);
     this.findings(width);
@@ -121,11 +120,9 @@ class Drawing {
 
   lane(row, width) {
     const { context, colour } = this;
-    if (row.kind === "crowd") {
-      context.fillStyle = colour.panel;
-      context.fillRect(0, row.y + 16, width, row.height - 20);
-      return;
-    }
+    context.fillStyle = colour.panel;
+    if (row.lane === this.lanes.followed) context.fillRect(0, row.y, width, row.height);
+    if (row.kind === "crowd") return context.fillRect(0, row.y + 16, width, row.height - 20);
     context.strokeStyle = row.kind === "node" ? colour.line : colour.replica;
     context.lineWidth = 1;
     context.beginPath();
@@ -387,13 +384,13 @@ class Drawing {
   }
 
   broken(message) {
-    const { lanes, context, colour, view, run } = this;
+    const { lanes, context, colour, view } = this;
     const x = view.x(message.at);
     if (x < -60 || x > view.width) return;
     const y1 = lanes.line(message.from);
     const y2 = lanes.line(message.to);
     const [tipX, tipY] = [x + 22, y1 + (y2 - y1) * 0.55];
-    context.strokeStyle = message.lost ? colour.bad : colour[CLASS_COLOUR[run.classes[message.class]]];
+    context.strokeStyle = message.lost ? colour.bad : colour[CLASS_COLOUR[message.class]];
     context.lineWidth = 1.8;
     context.setLineDash([5, 4]);
     context.beginPath();

@@ -2,41 +2,35 @@
 
 /** What can be chosen: messages by class, all else by kind of event. */
 const CHOICES = [
-  ["request", "requests", "class"],
-  ["reply", "replies", "class"],
-  ["error", "error replies", "class"],
-  ["redirect", "redirects", "class"],
-  ["handshake", "handshakes, votes", "class"],
-  ["replication", "replication", "class"],
-  ["command", "commands", "kind"],
-  ["gate", "gates", "kind"],
-  ["node", "node states", "kind"],
-  ["operator", "operator", "kind"],
-  ["fault", "faults", "kind"],
-  ["connection", "connections", "kind"],
+  ["request", "requests"],
+  ["reply", "replies"],
+  ["error", "error replies"],
+  ["redirect", "redirects"],
+  ["handshake", "handshakes, votes"],
+  ["replication", "replication"],
+  ["command", "commands"],
+  ["gate", "gates"],
+  ["node", "node states"],
+  ["operator", "operator"],
+  ["fault", "faults"],
+  ["connection", "connections"],
 ];
+
+const ANY_TIME = { from: -Infinity, until: Infinity };
+const USUAL_KINDS = CHOICES.map(([name]) => name).filter((name) => name !== "replication");
 
 class Filter {
   constructor(run, lanes) {
     this.run = run;
     this.lanes = lanes;
-    /** What is shown if nothing else is chosen. */
-    this.usual = new Set(CHOICES.map(([name]) => name));
-    this.usual.delete("replication");
-    this.follow({});
-    this.apply();
   }
 
-  /** Takes over what a link says; all else is as usual. */
-  follow({ from, until, bouncesOnly, kinds }) {
-    this.wanted = new Set(kinds ?? this.usual);
-    this.from = from ?? -Infinity;
-    this.until = until ?? Infinity;
-    this.bouncesOnly = bouncesOnly ?? false;
-  }
-
-  /** Looks through all events again. */
-  apply() {
+  /** Takes over the filter of a state, and looks through all events again. */
+  take(state) {
+    this.wanted = new Set(state.kinds);
+    this.from = state.from;
+    this.until = state.until;
+    this.bouncesOnly = state.bouncesOnly;
     const { run, lanes } = this;
     const kinds = run.kinds.map((name) => this.wanted.has(name));
     const classes = run.classes.map((name) => this.wanted.has(name));
@@ -62,9 +56,15 @@ class Filter {
     return this.steps[firstAbove(this.steps, firstAbove(this.run.at, at) - 1) - 1] ?? -1;
   }
 
+  /** The event `by` steps after `event`, or the one at that end. Zero is the first from `event` on. */
+  stepFrom(event, by) {
+    const place = firstAbove(this.steps, event - 1) + by;
+    return this.steps[Math.min(Math.max(place, 0), this.steps.length - 1)];
+  }
+
   admitsUndelivered(message) {
     return (
-      this.wanted.has(this.run.classes[message.class]) &&
+      this.wanted.has(message.class) &&
       message.at >= this.from &&
       message.at <= this.until &&
       !this.bouncesOnly &&

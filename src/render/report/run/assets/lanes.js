@@ -30,13 +30,9 @@ class Lanes {
     const of = (kind) => run.lanes.flatMap((lane, i) => (lane.kind === kind ? [i] : []));
     this.nodes = of("node");
     this.others = [...of("operator"), ...of("sentinel")].filter((lane) => active.has(lane));
-    const flagged = run.clients
-      .filter((lane) => run.lanes[lane].flagged !== null)
-      .sort((a, b) => run.lanes[a].flagged - run.lanes[b].flagged || a - b);
-    const rest = run.clients.filter((lane) => run.lanes[lane].flagged === null);
-    this.clients = [...flagged, ...rest].slice(0, FIRST_CLIENTS);
+    const flagged = run.findings.flatMap((found) => found.lane ?? []);
+    this.clients = [...new Set([...flagged, ...run.clients])].slice(0, FIRST_CLIENTS);
     this.strips = run.lanes.map((_, lane) => stripsOf(run.bands.filter((band) => band.lane === lane)));
-    this.layOut();
   }
 
   /** The clients that have no lane of their own. */
@@ -44,24 +40,10 @@ class Lanes {
     return this.run.clients.length - this.clients.length;
   }
 
-  shows(client) {
-    return this.clients.includes(client);
-  }
-
-  /** Shows the clients that other lanes of the same scenario show. */
-  take(lanes) {
-    this.clients = [...lanes.clients];
-    this.layOut();
-  }
-
-  /** Gives a client the first lane. */
-  show(client) {
-    this.clients = [client, ...this.clients.filter((lane) => lane !== client)];
-    this.layOut();
-  }
-
-  hide(client) {
-    this.clients = this.clients.filter((lane) => lane !== client);
+  /** Gives these clients a lane each. */
+  take({ clients, followed }) {
+    this.clients = clients;
+    this.followed = followed;
     this.layOut();
   }
 

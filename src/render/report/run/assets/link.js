@@ -1,37 +1,55 @@
-// Deep links: `#t=1.2034s&client=17` is an instant and a client, with `span=50ms` how much around
-// it is in view. `from`, `until`, `only=bounces` and `kinds` are the filter, where there is one.
+// The address of a state. `#t=1.2034s&client=17` is enough: the rest is then as usual.
 
+/** The parts of an address, of which those that are absent or mistyped are undefined. */
 function readLink(hash) {
-  const link = { clients: [] };
-  for (const part of hash.replace(/^#/, "").split("&")) {
-    const [key, value = ""] = part.split("=").map(decoded);
-    if (key === "t") link.at = parsedTime(value);
-    if (key === "span") link.span = parsedTime(value);
-    if (key === "client" && value) link.clients.push(value);
-    if (key === "from") link.from = parsedTime(value);
-    if (key === "until") link.until = parsedTime(value);
-    if (key === "only") link.bouncesOnly = value === "bounces";
-    if (key === "kinds") link.kinds = value.split(",");
-  }
-  return link;
+  const parameters = new URLSearchParams(hash.slice(1));
+  const time = (key) => parsedTime(parameters.get(key) ?? "");
+  return {
+    at: time("t"),
+    event: Number.parseInt(parameters.get("event"), 10),
+    start: time("start"),
+    span: time("span"),
+    clients: parameters.has("client") ? parameters.getAll("client").filter(Boolean) : undefined,
+    followed: parameters.get("follow") || undefined,
+    filter: {
+      from: time("from") ?? ANY_TIME.from,
+      until: time("until") ?? ANY_TIME.until,
+      bouncesOnly: parameters.get("only") === "bounces",
+      kinds: parameters.get("kinds")?.split(",").filter(Boolean) ?? USUAL_KINDS,
+    },
+  };
 }
 
-/** A link that somebody has cut off or mistyped is still a link. */
-function decoded(text) {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
-  }
-}
-
-function writtenLink(at, span, clients, filter) {
-  const parts = [`t=${seconds(at, 1)}`, `span=${lasting(span)}`];
-  for (const name of clients) parts.push("client=" + encodeURIComponent(name).replaceAll("%2F", "/"));
-  if (filter.from !== -Infinity) parts.push(`from=${seconds(filter.from, 1)}`);
-  if (filter.until !== Infinity) parts.push(`until=${seconds(filter.until, 1)}`);
-  if (filter.bouncesOnly) parts.push("only=bounces");
-  const kinds = [...filter.wanted].sort().join(",");
-  if (kinds !== [...filter.usual].sort().join(",")) parts.push(`kinds=${kinds}`);
+function writtenLink(run, state) {
+  const name = (lane) => encodeURIComponent(run.lanes[lane].name).replaceAll("%2F", "/");
+  const at = run.at[state.cursor] ?? state.start;
+  const event = state.cursor - firstAbove(run.at, at - 1) + 1;
+  const parts = [`t=${exactly(at)}`, `event=${event}`, `start=${exactly(state.start)}`, `span=${exactly(state.span)}`];
+  parts.push(`client=${state.clients.map(name).join("&client=")}`);
+  if (state.followed !== undefined) parts.push(`follow=${name(state.followed)}`);
+  if (state.from !== ANY_TIME.from) parts.push(`from=${exactly(state.from)}`);
+  if (state.until !== ANY_TIME.until) parts.push(`until=${exactly(state.until)}`);
+  if (state.bouncesOnly) parts.push("only=bounces");
+  if (state.kinds.join() !== USUAL_KINDS.join()) parts.push(`kinds=${state.kinds.join()}`);
   return "#" + parts.join("&");
 }
+
+/** As many changes in quick succession are written to the address at once. */
+const MOST_WRITES = 5;
+
+/** Browsers limit how often the address may change, so during a drag it is written at the end. */
+const writeAddress = (() => {
+  let writes = 0;
+  let timer;
+  return (hash) => {
+    const write = () => history.replaceState(null, "", hash);
+    if (++writes <= MOST_WRITES) write();
+    const before = location.hash;
+    clearTimeout(timer);
+    timer = setTimeout(() => {
+      // The reader may have followed a link meanwhile.
+      if (writes > MOST_WRITES && location.hash === before) write();
+      writes = 0;
+    }, 150);
+  };
+})();

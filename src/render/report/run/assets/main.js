@@ -1,7 +1,10 @@
-// The diagram of a run: puts the parts together and lets people move in it.
+// The diagram of a run. Every control calls `update`, and both the view and the address derive from
+// the one state: an event (`cursor`), the time in view (`start`, `span`), and the selection of
+// clients (`clients`, `followed`) and events (`from`, `until`, `bouncesOnly`, `kinds`).
 
-/** How much around an instant a link shows, if it does not say. */
+/** A link without a span shows at least this much time, and this many messages on either side. */
 const LINK_SPAN = 20e6;
+const LINK_MESSAGES = 12;
 
 class Diagram {
   /** The run of a behaviour, and below it `others` of the same scenario and seed. */
@@ -9,28 +12,32 @@ class Diagram {
     this.run = run;
     this.lanes = new Lanes(run);
     this.filter = new Filter(run, this.lanes);
-    const from = run.window.from;
     const end = others.reduce((end, [, other]) => Math.max(end, other.end), run.end);
-    const until = Math.min(run.window.until ?? end, end);
-    this.view = new View(from, until);
+    this.view = new View(run.window.from, Math.min(run.window.until ?? end, end));
+    this.whole = { start: this.view.least, span: this.view.most - this.view.least };
+    this.section = document.getElementById("happened");
     this.canvas = document.getElementById("canvas");
     this.tip = document.getElementById("tip");
     this.box = document.getElementById("diagram");
     this.drawing = new Drawing(this.canvas, run, this.lanes, this.filter, this.view);
     this.panel = new Panel(this);
-    this.load = new Load(document.getElementById("load"), others.length ? name : "", run, this.lanes.nodes, this.view, (event) => this.look(event));
+    this.load = new Load(document.getElementById("load"), others.length ? name : "", run, this.lanes.nodes, this.view, (event) => {
+      this.update({ ...this.following(run.lane[event]), cursor: event });
+    });
     this.others = [];
     for (const [name, other] of others) {
-      this.others.push(new Beside(name, other, this, this.others.at(-1)?.event ?? this.panel.event));
+      this.others.push(new Beside(name, other, this, this.others.at(-1)?.event ?? document.getElementById("at-cursor")));
     }
-    this.begin();
-    this.pending = false;
-    this.controls();
-    this.pointer(this.drawing, this.tip, (event) => this.goTo(event));
-    for (const { drawing, tip, run } of this.others) {
-      this.pointer(drawing, tip, (event) => this.goTo(this.lastUntil(run.at[event])));
-    }
+    /** The first run in which anything was found. */
+    this.flagged = [this, ...this.others].find(({ run }) => run.findings.length) ?? this;
+    this.usual = { clients: this.flagged.lanes.clients, followed: undefined, ...readLink("").filter };
+    this.state = { cursor: 0, ...this.whole };
+
+    this.buttons();
+    this.forms();
     this.keys();
+    this.pointer(this.drawing, this.tip, (event) => event);
+    for (const { drawing, tip, run } of this.others) this.pointer(drawing, tip, (event) => this.eventAt(run.at[event]));
     window.addEventListener("resize", () => this.redraw());
     // Paper is white, whatever the screen is.
     const printing = (on) => {
@@ -39,62 +46,148 @@ class Diagram {
     };
     window.addEventListener("beforeprint", () => printing(true));
     window.addEventListener("afterprint", () => printing(false));
+    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.redraw());
     window.addEventListener("hashchange", () => {
       // Other links are those of headings.
-      if (readLink(location.hash).at === undefined) return;
-      this.follow(location.hash);
-      // Whoever has followed a link goes on with the keys.
-      this.box.focus({ preventScroll: true });
+      const link = readLink(location.hash);
+      if (link.at !== undefined) this.open(link);
     });
-    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => this.redraw());
-    if (location.hash.length > 1) this.follow(location.hash);
-    this.chosen();
+
+    const link = readLink(location.hash);
+    if (link.at === undefined) this.begin();
+    else this.open(link);
     this.now();
-    this.panel.show(this.cursor);
   }
 
-  /** The first run in which anything was found. */
-  flagged() {
-    return [this, ...this.others].find(({ run }) => run.findings.length);
+  /** The event that is shown, or -1 if the selection has none. */
+  get cursor() {
+    return this.filter.steps.length ? this.state.cursor : -1;
+  }
+
+  /** Changes the selection without showing it yet, so that an event can be looked for in it. */
+  select(changes) {
+    const state = Object.assign(this.state, changes);
+    if (!state.clients.includes(state.followed)) state.followed = undefined;
+    // Lanes have the same numbers in all runs.
+    for (const { lanes, filter } of [this, ...this.others]) {
+      lanes.take(state);
+      filter.take(state);
+    }
+  }
+
+  /** Changes the state, and derives the view and the address from it. */
+  update(changes) {
+    const { state, view } = this;
+    const before = state.cursor;
+    if (Object.keys(changes).some((key) => key in this.usual)) this.select(changes);
+    Object.assign(state, changes);
+    state.cursor = this.filter.stepFrom(state.cursor ?? before, 0) ?? state.cursor ?? before;
+    const hasMoved = "cursor" in changes || state.cursor !== before;
+    if (hasMoved && this.cursor >= 0 && !("start" in changes)) state.start = view.revealing(this.run.at[state.cursor]);
+    Object.assign(state, view.take(state));
+
+    const focused = document.activeElement;
+    this.panel.show(this.cursor);
+    this.showSelection();
+    this.say("");
+    // The keys must outlive the button that was pressed.
+    if (!focused.isConnected) this.box.focus({ preventScroll: true });
+    this.redraw();
+    writeAddress(writtenLink(this.run, state));
+  }
+
+  /** Shows a message until the next update. */
+  say(text) {
+    document.getElementById("said").textContent = text;
   }
 
   /** Goes to what was found first of the most important, or else to the operator's first act. */
   begin() {
-    const shows = this.flagged();
-    if (shows && shows !== this) {
-      this.lanes.take(shows.lanes);
-      this.filter.apply();
+    this.select(this.usual);
+    const { run, filter, flagged } = this;
+    const [found] = flagged.run.findings;
+    if (!found) {
+      const operator = filter.steps.find((i) => run.kinds[run.kind[i]] === "operator");
+      return this.update({ cursor: operator, ...this.whole });
     }
-    for (const other of this.others) other.follow();
-    const found = shows?.run.findings[0];
-    if (found) {
-      this.lookAt(found.at, found.lane);
-      const { run } = this;
-      const last = shows === this ? this.cursor : shows.filter.lastUntil(found.at);
-      if (last < 0 || !shows.run.hop[last]) return;
-      // Of a chain, the reply that redirects is looked at, near enough to see each.
-      const from = firstAbove(run.at, found.at - 1);
-      this.cursor = this.filter.steps.find((i) => i >= from && run.lane[i] === found.lane && run.isMessage(i)) ?? this.cursor;
-      this.view.show(found.at - LINK_SPAN / 2, found.at + LINK_SPAN / 2);
-      return;
-    }
-    const { steps } = this.filter;
-    const operator = steps.find((i) => this.run.kinds[this.run.kind[i]] === "operator");
-    this.cursor = operator ?? (steps.length ? steps[0] : -1);
+
+    const cursor = this.eventAt(found.at, found.lane);
+    const last = flagged === this ? cursor : flagged.filter.lastUntil(found.at);
+    if (!flagged.run.hop[last]) return this.update({ cursor, ...this.whole });
+    // Of a chain, the reply that redirects is looked at, near enough to see each.
+    const redirect = filter.steps.find((i) => run.at[i] >= found.at && run.lane[i] === found.lane && run.isMessage(i));
+    this.update({ cursor: redirect ?? cursor, start: found.at - LINK_SPAN / 2, span: LINK_SPAN });
   }
 
-  /** Puts the cursor on the last event up to an instant: of this lane, if it has one there. */
-  lookAt(at, lane) {
-    const { steps } = this.filter;
-    const last = firstAbove(this.run.at, at) - 1;
-    let place = firstAbove(steps, last) - 1;
-    for (let near = place; near >= 0 && this.run.at[steps[near]] === this.run.at[steps[place]]; near--) {
-      if (this.run.lane[steps[near]] === lane) {
-        place = near;
-        break;
-      }
+  /** Goes to the state that an address describes. */
+  open(link) {
+    const { run, view } = this;
+    const known = link.clients?.map((name) => run.client(name)).filter((lane) => lane !== undefined);
+    this.state.clients = [...new Set(known ?? this.usual.clients)];
+    this.select({ ...link.filter, followed: undefined, ...this.following(run.client(link.followed)) });
+
+    const numbered = firstAbove(run.at, link.at - 1) + link.event - 1;
+    const cursor = run.at[numbered] === link.at ? numbered : this.eventAt(link.at, known?.[0]);
+    const span = link.span ?? this.spanAround(link.at);
+    this.update({ cursor, start: link.start ?? link.at - span / 2, span });
+
+    const unknown = [link.followed, ...(link.clients ?? [])].find((name) => name && run.client(name) === undefined);
+    if (unknown) this.say(`The link names client ${unknown}, which does not exist.`);
+    if (link.at < view.least || link.at > view.most) this.say(`The link names ${exactly(link.at)}, which is outside this timeline.`);
+    this.scrollTo(known?.[0]);
+  }
+
+  /** A span with something to see: messages, and for a finding of the servers their changes of role. */
+  spanAround(at) {
+    const { run } = this;
+    const messages = this.filter.steps.filter((i) => run.isMessage(i));
+    const place = firstAbove(messages, firstAbove(run.at, at) - 1);
+    const times = Array.from(messages.subarray(Math.max(place - LINK_MESSAGES, 0), place + LINK_MESSAGES), (i) => run.at[i]);
+    if (run.findings.some((found) => found.at === at && found.lane === null)) {
+      const changes = run.bands.filter((band) => band.from > 0 && STRIPS[0].kinds.includes(band.kind));
+      const starts = Float64Array.from(changes, (band) => band.from).sort();
+      const next = firstAbove(starts, at);
+      times.push(...starts.subarray(Math.max(next - 1, 0), next + 1));
     }
-    this.cursor = steps[Math.max(place, 0)] ?? -1;
+    return Math.max(LINK_SPAN, ...times.map((time) => 2.2 * Math.abs(time - at)));
+  }
+
+  /** Brings the diagram and a lane of it into the window, and gives it the keys. */
+  scrollTo(lane) {
+    this.now();
+    this.box.scrollIntoView();
+    const bottom = this.box.getBoundingClientRect().top + (lane === undefined ? 0 : this.lanes.line(lane) + CLIENT_HEIGHT);
+    scrollBy(0, Math.max(bottom + document.getElementById("at-cursor").offsetHeight - innerHeight, 0));
+    this.box.focus({ preventScroll: true });
+  }
+
+  /** The last event up to an instant, of this lane if it has one there; or else the first one. */
+  eventAt(at, lane) {
+    const { run, filter } = this;
+    const last = Math.max(filter.lastUntil(at), 0);
+    const simultaneous = filter.steps.subarray(firstAbove(filter.steps, firstAbove(run.at, run.at[last] - 1) - 1), firstAbove(filter.steps, last));
+    return simultaneous.findLast((i) => run.lane[i] === lane) ?? last;
+  }
+
+  /** The changes that give a client the first lane and follow it. There are none for another host. */
+  following(lane) {
+    if (!this.run.clients.includes(lane)) return {};
+    return { clients: [...new Set([lane, ...this.state.clients])], followed: lane };
+  }
+
+  /** Follows a client to its next event, or else to its last one. */
+  follow(lane) {
+    this.select(this.following(lane));
+    const own = this.filter.steps.filter((i) => this.run.lane[i] === lane);
+    this.update({ cursor: own.find((i) => i >= this.state.cursor) ?? own.at(-1) });
+    if (!own.length) this.say(`No event of ${this.run.lanes[lane].name} matches the filter.`);
+    this.scrollTo(lane);
+  }
+
+  /** Goes to an instant, and follows the client of a lane. */
+  look(at, lane) {
+    this.select(this.following(lane));
+    this.update({ cursor: this.eventAt(at, lane) });
   }
 
   /** Draws at the next frame, once, however much has changed. */
@@ -124,302 +217,160 @@ class Diagram {
     this.canvas.dataset.cursor = this.cursor;
   }
 
-  /** Moves the cursor to an event. */
-  goTo(event) {
-    if (event === undefined || event < 0) return;
-    this.cursor = event;
-    this.view.reveal(this.run.at[event]);
-    this.panel.show(event);
-    this.redraw();
-    this.link();
-  }
-
-  /** The last event up to an instant, or else the first one. */
-  lastUntil(at) {
-    const last = this.filter.lastUntil(at);
-    return last < 0 ? this.filter.steps[0] : last;
-  }
-
-  /** Moves the cursor to an event of a client that may have no lane yet. */
-  look(event, lane = this.run.lane[event]) {
-    if (!this.lanes.own(lane)) {
-      this.lanes.show(lane);
-      this.changed();
-    }
-    this.goTo(event);
-  }
-
-  /** The event `by` places further among those that pass the filter. */
   step(by) {
-    const { steps } = this.filter;
-    if (!steps.length) return;
-    const after = firstAbove(steps, this.cursor);
-    const place = by > 0 ? after + by - 1 : after - (steps[after - 1] === this.cursor ? 1 : 0) + by;
-    this.goTo(steps[Math.min(Math.max(place, 0), steps.length - 1)]);
+    this.update({ cursor: this.filter.stepFrom(this.state.cursor, by) });
   }
 
-  /** The next event that is `wanted`, in either direction. */
-  seek(direction, wanted) {
+  /** Goes to the next event that is `wanted`, in either direction, or says that there is no `what`. */
+  seek(direction, what, wanted) {
     const { steps } = this.filter;
-    let place = firstAbove(steps, this.cursor) - (direction > 0 ? 0 : 1);
-    if (direction < 0 && steps[place] === this.cursor) place -= 1;
-    for (; place >= 0 && place < steps.length; place += direction) {
-      if (wanted(steps[place])) return this.goTo(steps[place]);
-    }
-    this.say(direction > 0 ? "No match after this point." : "No match before this point.");
+    const isNext = (i) => (i - this.cursor) * direction > 0 && wanted(i);
+    const next = direction > 0 ? steps.find(isNext) : steps.findLast(isNext);
+    this.update(next === undefined ? {} : { cursor: next });
+    if (next === undefined) this.say(`No ${what} ${direction > 0 ? "after" : "before"} this point.`);
   }
 
   seekBounce(direction) {
-    this.seek(direction, (i) => this.run.bounce[i] && this.run.isMessage(i));
+    const { run } = this;
+    const { followed } = this.state;
+    // A bounce is two events: the reply, unless the filter hides it, and the client's reaction.
+    const isReply = this.filter.wanted.has("redirect");
+    const what = followed === undefined ? "bounce" : `bounce of ${run.lanes[followed].name}`;
+    this.seek(direction, what, (i) => run.bounce[i] && run.isMessage(i) === isReply && run.lane[i] === (followed ?? run.lane[i]));
   }
 
   /** The next thing that was found, in either direction, and its client. */
   seekFinding(direction) {
     // A finding can lie between two events, and shows at the first of them.
-    const place = (found) => this.run.at[this.lastUntil(found.at)];
+    const place = (found) => this.run.at[this.eventAt(found.at)];
     const at = this.run.at[this.cursor];
-    const ahead = (this.flagged()?.run.findings ?? []).filter((found) => (place(found) - at) * direction > 0);
+    const ahead = this.flagged.run.findings.filter((found) => (place(found) - at) * direction > 0);
     if (!ahead.length) return this.say(direction > 0 ? "No finding after this point." : "No finding before this point.");
     const next = ahead.reduce((next, found) => ((found.at - next.at) * direction < 0 ? found : next));
-    if (next.lane !== null && !this.lanes.own(next.lane)) {
-      this.lanes.show(next.lane);
-      this.changed();
-    }
-    this.lookAt(next.at, next.lane);
-    this.goTo(this.cursor);
-  }
-
-  say(text) {
-    document.getElementById("said").textContent = text;
-  }
-
-  follow(hash) {
-    const link = readLink(hash);
-    if (link.at === undefined) return;
-    this.filter.follow(link);
-    this.mark();
-    for (const name of [...link.clients].reverse()) {
-      const lane = this.run.client(name);
-      if (lane === undefined) this.say(`The link names client ${name}, which does not exist.`);
-      else this.lanes.show(lane);
-    }
-    this.changed();
-    const span = link.span ?? Math.min(LINK_SPAN, this.view.span);
-    this.view.show(link.at - span / 2, link.at + span / 2);
-    this.lookAt(link.at, link.clients.length ? this.run.client(link.clients[0]) : undefined);
-    this.panel.show(this.cursor);
-    this.box.scrollIntoView({ block: "nearest" });
-    this.redraw();
-  }
-
-  /** Keeps the address true, so that it can be passed on. */
-  link() {
-    const shown = this.lanes.clients.slice(0, 4).map((lane) => this.run.lanes[lane].name);
-    const hash = writtenLink(this.run.at[this.cursor], this.view.span, shown, this.filter);
-    clearTimeout(this.linking);
-    this.linking = setTimeout(() => history.replaceState(null, "", hash), 150);
-  }
-
-  /** Lanes or filter are others now. */
-  changed() {
-    this.filter.apply();
-    for (const other of this.others) other.follow();
-    const { steps } = this.filter;
-    if (steps.length && !(this.cursor >= 0 && this.filter.passes[this.cursor])) {
-      this.cursor = steps[Math.min(firstAbove(steps, Math.max(this.cursor, 0)), steps.length - 1)];
-    } else if (!steps.length) {
-      this.cursor = -1;
-    }
-    this.chosen();
-    this.panel.show(this.cursor);
-    this.redraw();
-  }
-
-  /** The clients that have a lane, and what the filter is, each with a button that takes it away. */
-  chosen() {
-    const { filter, run } = this;
-    const chip = (words, label, act) => {
-      const item = document.createElement("li");
-      const button = element("button", "", `${words} ×`);
-      button.type = "button";
-      button.setAttribute("aria-label", label);
-      button.addEventListener("click", () => {
-        act();
-        this.mark();
-        this.changed();
-        if (this.cursor >= 0) this.link();
-      });
-      item.append(button);
-      return item;
-    };
-    const chips = this.lanes.clients.map((lane) => {
-      const { name } = run.lanes[lane];
-      return chip(name, `Hide client ${name}`, () => this.lanes.hide(lane));
-    });
-    if (filter.from !== -Infinity || filter.until !== Infinity) {
-      const from = filter.from === -Infinity ? "the beginning" : seconds(filter.from);
-      const until = filter.until === Infinity ? "the end" : seconds(filter.until);
-      chips.push(chip(`from ${from} until ${until}`, "Show all times", () => this.anyTime()));
-    }
-    if (filter.bouncesOnly) {
-      chips.push(chip("bounces only", "Show all events", () => (filter.bouncesOnly = false)));
-    }
-    document.getElementById("chosen").replaceChildren(...chips);
-  }
-
-  anyTime() {
-    this.filter.from = -Infinity;
-    this.filter.until = Infinity;
-  }
-
-  /** Brings the controls to what the filter is. */
-  mark() {
-    const { filter } = this;
-    for (const box of document.querySelectorAll('#kinds input[name="kind"]')) box.checked = filter.wanted.has(box.value);
-    document.getElementById("bounces-only").checked = filter.bouncesOnly;
-    document.getElementById("from").value = filter.from === -Infinity ? "" : seconds(filter.from);
-    document.getElementById("until").value = filter.until === Infinity ? "" : seconds(filter.until);
+    this.look(next.at, next.lane);
   }
 
   /** The next event that has all of these words, in either direction. */
   find(words, direction) {
-    const wanted = words.toLowerCase().split(/\s+/).filter(Boolean);
-    if (!wanted.length) return;
+    const wanted = words.split(/\s+/).filter(Boolean);
     const { run } = this;
-    const named = wanted.flatMap((word) => run.laneOf.get(word) ?? []);
-    const hidden = named.filter((lane) => run.lanes[lane].kind === "client" && !this.lanes.shows(lane));
-    hidden.forEach((lane) => this.lanes.show(lane));
-    if (hidden.length) this.changed();
+    for (const word of wanted) this.select(this.following(run.laneOf.get(word)));
     const name = (lane) => (lane < 0 ? "" : run.lanes[lane].name);
-    this.seek(direction, (i) => {
+    this.seek(direction, "match", (i) => {
       const text = `${name(run.lane[i])} ${name(run.other[i])} ${run.words(i)}`.toLowerCase();
-      return wanted.every((word) => text.includes(word));
+      return wanted.every((word) => text.includes(word.toLowerCase()));
     });
   }
 
-  controls() {
+  /** Zooms about `x`, or else about the cursor if it is in view. */
+  zoom(factor, x) {
+    const cursor = this.view.x(this.run.at[this.cursor]);
+    const isInView = cursor >= 0 && cursor <= this.view.width;
+    this.update(this.view.zoomed(factor, x ?? (isInView ? cursor : undefined)));
+  }
+
+  /** Shows the selection in the controls, and each part of it as a button that takes it away. */
+  showSelection() {
+    const { clients, followed, from, until, bouncesOnly, kinds } = this.state;
+    const [first, last] = [from, until].map((at) => (Number.isFinite(at) ? exactly(at) : ""));
+    for (const box of document.getElementsByName("kind")) box.checked = kinds.includes(box.value);
+    document.getElementById("bounces-only").checked = bouncesOnly;
+    document.getElementById("from").value = first;
+    document.getElementById("until").value = last;
+
+    const chips = [];
+    const addChip = (words, label, changes) => {
+      const button = element("button", "", `${words} ×`);
+      button.type = "button";
+      button.setAttribute("aria-label", label);
+      button.addEventListener("click", () => this.update(changes));
+      chips.push(document.createElement("li"));
+      chips.at(-1).append(button);
+    };
+    for (const lane of clients) {
+      const { name } = this.run.lanes[lane];
+      addChip(name, `Hide client ${name}`, { clients: clients.filter((other) => other !== lane) });
+    }
+    if (followed !== undefined) addChip(`following ${this.run.lanes[followed].name}`, "Stop following", { followed: undefined });
+    if (first || last) addChip(`from ${first || "the beginning"} until ${last || "the end"}`, "Show all times", ANY_TIME);
+    if (bouncesOnly) addChip("bounces only", "Show all events", { bouncesOnly: false });
+    document.getElementById("chosen").replaceChildren(...chips);
+  }
+
+  buttons() {
     const on = (id, act) => document.getElementById(id).addEventListener("click", act);
-    on("first", () => this.goTo(this.filter.steps[0]));
+    on("first", () => this.step(-Infinity));
     on("back", () => this.step(-1));
     on("forward", () => this.step(1));
-    on("last", () => this.goTo(this.filter.steps[this.filter.steps.length - 1]));
+    on("last", () => this.step(Infinity));
     on("bounce", () => this.seekBounce(1));
     on("closer", () => this.zoom(0.5));
     on("wider", () => this.zoom(2));
-    on("whole", () => {
-      this.anyTime();
-      this.mark();
-      this.changed();
-      this.zoom(Infinity);
-    });
-    const words = document.getElementById("words");
-    document.getElementById("find").addEventListener("submit", (event) => {
-      event.preventDefault();
-      this.say("");
-      this.find(words.value, event.submitter?.value === "previous" ? -1 : 1);
-    });
+    on("whole", () => this.update({ ...ANY_TIME, ...this.whole }));
+    on("bounces-only", (event) => this.update({ bouncesOnly: event.target.checked }));
     document.getElementById("bounce").disabled = !this.run.bounce.includes(1);
-    const bands = new Set([this, ...this.others].flatMap(({ run }) => run.bands.map((band) => band.kind)));
+
+    const runs = [this, ...this.others].map(({ run }) => run);
+    const bands = new Set(runs.flatMap((run) => run.bands.map((band) => band.kind)));
     for (const key of document.querySelectorAll("[data-bands]")) {
       key.hidden = !key.dataset.bands.split(" ").some((kind) => bands.has(kind));
     }
-    const kinds = document.getElementById("kinds");
     const used = new Set();
-    for (let i = 0; i < this.run.count; i++) {
-      const of = this.run.messageClass[i];
-      used.add(of === 0 ? this.run.kinds[this.run.kind[i]] : this.run.classes[of]);
-    }
-    for (const [name, words] of CHOICES) {
-      if (!used.has(name)) continue;
+    for (const run of runs) run.messageClass.forEach((of, i) => used.add(of === 0 ? run.kinds[run.kind[i]] : run.classes[of]));
+    for (const [name, words] of CHOICES.filter(([name]) => used.has(name))) {
       const label = document.createElement("label");
-      const box = document.createElement("input");
-      box.type = "checkbox";
-      box.name = "kind";
-      box.value = name;
-      box.checked = this.filter.wanted.has(name);
+      const box = Object.assign(document.createElement("input"), { type: "checkbox", name: "kind", value: name });
       box.addEventListener("change", () => {
-        if (box.checked) this.filter.wanted.add(name);
-        else this.filter.wanted.delete(name);
-        this.changed();
+        const isWanted = (kind) => (kind === name ? box.checked : this.state.kinds.includes(kind));
+        this.update({ kinds: CHOICES.map(([kind]) => kind).filter(isWanted) });
       });
       label.append(box, " " + words);
-      kinds.append(label);
+      document.getElementById("kinds").append(label);
     }
-    const bounces = document.getElementById("bounces-only");
-    bounces.addEventListener("change", () => {
-      this.filter.bouncesOnly = bounces.checked;
-      this.changed();
-    });
-    const names = document.getElementById("clients");
-    names.replaceChildren(
-      ...this.run.clients.map((lane) => {
-        const option = document.createElement("option");
-        option.value = this.run.lanes[lane].name;
-        return option;
-      }),
-    );
-    const client = document.getElementById("client");
-    document.getElementById("choose").addEventListener("submit", (event) => {
-      event.preventDefault();
-      const lane = this.run.client(client.value.trim());
-      if (lane === undefined) {
-        this.say(`There is no client ${client.value}. Names look like ${this.run.lanes[this.run.clients[0]]?.name}.`);
-        return;
-      }
-      this.say("");
-      client.value = "";
-      this.lanes.show(lane);
-      this.changed();
-    });
-    const span = document.getElementById("span");
-    const [from, until] = [document.getElementById("from"), document.getElementById("until")];
-    span.addEventListener("submit", (event) => {
-      event.preventDefault();
-      const bounds = [from, until].map((field) => (field.value.trim() ? parsedTime(field.value) : null));
-      const wrong = bounds.findIndex((bound) => bound === undefined);
-      if (wrong >= 0) {
-        this.say(`${[from, until][wrong].value} is not a time: expected a value such as 1.2s or 350ms.`);
-        return;
-      }
-      const [least, most] = [bounds[0] ?? -Infinity, bounds[1] ?? Infinity];
-      if (least >= most) {
-        this.say("The end time must be later than the start time.");
-        return;
-      }
-      this.say("");
-      this.filter.from = least;
-      this.filter.until = most;
-      this.view.show(Math.max(least, this.view.least), Math.min(most, this.view.most));
-      this.changed();
-    });
   }
 
-  zoom(factor, x) {
-    if (factor === Infinity) this.view.show(this.view.least, this.view.most);
-    else this.view.zoom(factor, x ?? this.focus());
-    this.redraw();
-    if (this.cursor >= 0) this.link();
-  }
+  forms() {
+    const { run, view } = this;
+    const field = (id) => document.getElementById(id);
+    const on = (id, act) => field(id).addEventListener("submit", (event) => {
+      event.preventDefault();
+      act(event);
+    });
+    on("find", (event) => this.find(field("words").value, event.submitter?.value === "previous" ? -1 : 1));
 
-  /** Zooming keeps the cursor where it is, if it is in view. */
-  focus() {
-    if (this.cursor < 0) return undefined;
-    const x = this.view.x(this.run.at[this.cursor]);
-    return x >= 0 && x <= this.view.width ? x : undefined;
+    field("clients").replaceChildren(...run.clients.map((lane) => new Option(run.lanes[lane].name)));
+    on("choose", () => {
+      const name = field("client").value.trim();
+      const lane = run.client(name);
+      if (lane === undefined) return this.say(`There is no client ${name}. Names look like ${run.lanes[run.clients[0]]?.name}.`);
+      field("client").value = "";
+      this.follow(lane);
+    });
+
+    on("span", () => {
+      const texts = [field("from").value.trim(), field("until").value.trim()];
+      const wrong = texts.find((text) => text && parsedTime(text) === undefined);
+      if (wrong) return this.say(`${wrong} is not a time: expected a value such as 1.2s or 350ms.`);
+      const [from = ANY_TIME.from, until = ANY_TIME.until] = texts.map(parsedTime);
+      if (from >= until) return this.say("The end time must be later than the start time.");
+      const start = Math.max(from, view.least);
+      this.update({ from, until, start, span: Math.min(until, view.most) - start });
+    });
   }
 
   keys() {
-    this.box.addEventListener("keydown", (event) => {
-      if (event.ctrlKey || event.metaKey || event.altKey) return;
+    this.section.addEventListener("keydown", (event) => {
+      const isTyping = event.target.matches('input:not([type="checkbox"])');
+      if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
       const acts = {
         ArrowRight: () => this.step(event.shiftKey ? 10 : 1),
         ArrowLeft: () => this.step(event.shiftKey ? -10 : -1),
-        Home: () => this.goTo(this.filter.steps[0]),
-        End: () => this.goTo(this.filter.steps[this.filter.steps.length - 1]),
+        Home: () => this.step(-Infinity),
+        End: () => this.step(Infinity),
         "+": () => this.zoom(0.5),
         "=": () => this.zoom(0.5),
         "-": () => this.zoom(2),
-        0: () => this.zoom(Infinity),
+        0: () => this.update(this.whole),
         b: () => this.seekBounce(1),
         B: () => this.seekBounce(-1),
         n: () => this.seekFinding(1),
@@ -428,13 +379,12 @@ class Diagram {
       const act = acts[event.key];
       if (!act) return;
       event.preventDefault();
-      this.say("");
       act();
     });
   }
 
   /** Lets people move in a picture, and look at what is under the pointer. */
-  pointer(drawing, tip, goTo) {
+  pointer(drawing, tip, inFirstRun) {
     const { canvas } = drawing;
     const pointers = new Map();
     let moved = 0;
@@ -458,18 +408,19 @@ class Diagram {
       if (pointers.size === 2) {
         const other = [...pointers].find(([id]) => id !== event.pointerId)[1];
         const [was, is] = [Math.abs(before[0] - other[0]), Math.abs(x - other[0])];
-        if (was > 8 && is > 8) this.view.zoom(was / is, (x + other[0]) / 2);
+        if (was > 8 && is > 8) this.zoom(was / is, (x + other[0]) / 2);
       } else {
-        this.view.pan(before[0] - x);
+        this.update({ start: this.view.time(before[0] - x) });
       }
       moved += Math.abs(before[0] - x) + Math.abs(before[1] - y);
       pointers.set(event.pointerId, [x, y]);
-      this.redraw();
     });
     const up = (event) => {
       const [x, y] = place(event);
-      if (pointers.delete(event.pointerId) && moved < 4 && event.type === "pointerup") this.click(drawing, goTo, x, y);
-      else if (this.cursor >= 0) this.link();
+      const isClick = pointers.delete(event.pointerId) && moved < 4 && event.type === "pointerup";
+      if (!isClick) return;
+      const found = picked(drawing, x, y)?.event;
+      this.update({ cursor: found === undefined ? this.eventAt(this.view.time(x)) : inFirstRun(found) });
     };
     canvas.addEventListener("pointerup", up);
     canvas.addEventListener("pointercancel", up);
@@ -482,24 +433,13 @@ class Diagram {
         const [x] = place(event);
         if (event.ctrlKey || event.metaKey) this.zoom(Math.exp(event.deltaY * 0.002), x);
         else if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) {
-          this.view.pan(event.deltaX || event.deltaY);
-          this.redraw();
+          this.update({ start: this.view.time(event.deltaX || event.deltaY) });
         } else return;
         event.preventDefault();
       },
       { passive: false },
     );
     canvas.addEventListener("dblclick", (event) => this.zoom(0.25, place(event)[0]));
-  }
-
-  click(drawing, goTo, x, y) {
-    const found = picked(drawing, x, y);
-    this.box.focus({ preventScroll: true });
-    if (found?.event !== undefined) {
-      goTo(found.event);
-      return;
-    }
-    this.goTo(this.lastUntil(this.view.time(x)));
   }
 
   hover(drawing, tip, x, y) {
@@ -547,14 +487,17 @@ async function main() {
   await whenOpened(details);
   try {
     const { pictures: packed } = JSON.parse(data.textContent);
-    const pictures = await Promise.all(packed.map(async ([name, picture]) => [name, new Run(await unpacked(picture))]));
+    const pictures = await Promise.all(packed.map(async ([name, picture]) => [name, await unpacked(picture)]));
     section.hidden = false;
     const [first, ...others] = pictures;
     if (others.length) nameRuns(pictures.map(([name]) => name));
     const diagram = new Diagram(first, others);
-    // The window may have changed its size while the diagram was closed.
-    details.addEventListener("toggle", () => details.open && diagram.redraw());
-    if (readLink(location.hash).at !== undefined) diagram.box.focus({ preventScroll: true });
+    // Only the address of an open timeline has a state.
+    details.addEventListener("toggle", () => {
+      if (!details.open) writeAddress("#");
+      else if (readLink(location.hash).at === undefined) diagram.update({});
+      diagram.redraw();
+    });
     document.documentElement.dataset.drawn = Math.round(performance.now());
   } catch (error) {
     const note = document.getElementById("no-diagram");

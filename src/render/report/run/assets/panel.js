@@ -16,11 +16,11 @@ class Panel {
   show(i) {
     const { run } = this;
     if (i < 0) {
+      for (const part of [this.place, this.states, this.list]) part.replaceChildren();
       this.event.textContent = "No event matches the filter.";
-      this.list.replaceChildren();
       return;
     }
-    this.place.textContent = `${seconds(run.at[i], 1e3)}, event ${(run.number[i] + 1).toLocaleString("en")}`;
+    this.place.textContent = seconds(run.at[i], 1e3);
     this.event.replaceChildren(...sentence(run, i));
     this.states.replaceChildren(...this.stateRows(i));
     this.list.replaceChildren(...this.eventRows(i));
@@ -50,7 +50,7 @@ class Panel {
       const row = document.createElement("tr");
       const go = element("button", "at", seconds(run.at[event], 1e3));
       go.type = "button";
-      go.addEventListener("click", () => this.diagram.goTo(event));
+      go.addEventListener("click", () => this.diagram.update({ cursor: event }));
       const when = document.createElement("td");
       when.append(go);
       const words = element("td", "", "");

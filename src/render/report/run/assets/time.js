@@ -13,6 +13,11 @@ function seconds(ns, step = 1e3) {
   return (whole / SECOND).toFixed(digits) + "s";
 }
 
+/** `1.25s`: seconds without loss, and without zeros at the end. */
+function exactly(ns) {
+  return seconds(ns, 1).replace(/\.?0+s$/, "s");
+}
+
 const UNITS = { s: SECOND, ms: 1e6, us: 1e3, ns: 1 };
 
 /** `1.25ms`: in the largest unit that is not more, with up to three decimals, as the program prints it. */
@@ -34,9 +39,6 @@ class View {
   constructor(from, until) {
     this.least = from;
     this.most = Math.max(until, from + 1e3);
-    this.from = this.least;
-    this.until = this.most;
-    this.left = 0;
     this.width = 1;
   }
 
@@ -45,39 +47,36 @@ class View {
   }
 
   x(at) {
-    return this.left + ((at - this.from) / this.span) * this.width;
+    return ((at - this.from) / this.span) * this.width;
   }
 
   time(x) {
-    return this.from + ((x - this.left) / this.width) * this.span;
+    return this.from + (x / this.width) * this.span;
   }
 
-  show(from, until) {
-    const whole = this.most - this.least;
-    const span = Math.min(Math.max(until - from, 1e3), whole);
-    const start = Math.min(Math.max((from + until - span) / 2, this.least), this.most - span);
-    this.from = start;
-    this.until = start + span;
+  /** Shows `span` from `start` on, as far as the run allows, and returns what it shows. */
+  take({ start, span }) {
+    span = this.possible(span);
+    this.from = Math.min(Math.max(Math.round(start), this.least), this.most - span);
+    this.until = this.from + span;
+    return { start: this.from, span };
   }
 
-  /** Shows more (above 1) or less, with the time at `x` where it is. */
-  zoom(factor, x = this.left + this.width / 2) {
-    const at = this.time(x);
-    const span = Math.min(Math.max(this.span * factor, 1e3), this.most - this.least);
-    const share = (x - this.left) / this.width;
-    this.show(at - share * span, at + (1 - share) * span);
+  possible(span) {
+    return Math.min(Math.max(Math.round(span), 1e3), this.most - this.least);
   }
 
-  pan(pixels) {
-    const by = (pixels / this.width) * this.span;
-    this.show(this.from + by, this.until + by);
+  /** A part that shows more (above 1) or less, with the time at `x` where it is. */
+  zoomed(factor, x = this.width / 2) {
+    const span = this.possible(this.span * factor);
+    return { start: this.time(x) - (x / this.width) * span, span };
   }
 
-  /** Moves as little as it takes to have `at` in view, with something around it. */
-  reveal(at) {
+  /** A start near the present one that has `at` in view, with something around it. */
+  revealing(at) {
     const margin = this.span * 0.05;
-    if (at < this.from + margin) this.show(at - this.span / 4, at + (this.span * 3) / 4);
-    else if (at > this.until - margin) this.show(at - (this.span * 3) / 4, at + this.span / 4);
+    if (at < this.from + margin) return at - this.span / 4;
+    return at > this.until - margin ? at - (this.span * 3) / 4 : this.from;
   }
 
   /** Times for the axis: round, and no closer than `pixels`. */
