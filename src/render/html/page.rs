@@ -19,6 +19,7 @@ const STYLE: &str = concat!(
 const SCRIPT: &str = concat!(
     include_str!("../report/assets/copy.js"),
     include_str!("../report/assets/sort.js"),
+    include_str!("../report/assets/stack.js"),
     include_str!("../report/assets/heat.js"),
 );
 

@@ -27,8 +27,10 @@
       cursor.setAttribute("visibility", "hidden");
       svg.append(cursor);
       svg.setAttribute("tabindex", "0");
+      // The cell that is marked, and the one whose command is shown.
       let at = null;
-      const show = (row, column) => {
+      let chosen = null;
+      const show = ({ row, column }) => {
         at = { row, column };
         const cell = (right - left) / columns;
         for (const [name, value] of Object.entries({
@@ -44,25 +46,36 @@
           ? `${seeds}, ${time}: ${count.toLocaleString("en")} redirects in ${data.runs} run${data.runs === 1 ? "" : "s"}`
           : `${seeds}: no run`;
       };
-      svg.addEventListener("pointermove", (event) => {
+      const cellUnder = (event) => {
         const box = svg.getBoundingClientRect();
         const scale = svg.viewBox.baseVal.width / box.width;
         const x = (event.clientX - box.left) * scale;
         const y = (event.clientY - box.top) * scale;
         const row = Math.floor((y - top) / height);
         const column = Math.floor((x - left) / (right - left) * columns);
-        if (row >= 0 && row <= last && column >= 0 && column < columns) show(row, column);
-      });
-      svg.addEventListener("click", () => { if (at) tell(at); });
+        return row >= 0 && row <= last && column >= 0 && column < columns ? { row, column } : null;
+      };
+      const point = (cell) => {
+        if (cell ?? chosen) show(cell ?? chosen);
+      };
+      const choose = (cell) => {
+        if (!cell) return;
+        chosen = cell;
+        show(cell);
+        tell(cell);
+      };
+      svg.addEventListener("pointermove", (event) => point(cellUnder(event)));
+      for (const type of ["pointerleave", "blur"]) svg.addEventListener(type, () => point(null));
+      svg.addEventListener("click", (event) => choose(cellUnder(event)));
       svg.addEventListener("keydown", (event) => {
-        if (event.key === "Enter" && at) tell(at);
+        if (event.key === "Enter") choose(at);
         const step = { ArrowUp: [-1, 0], ArrowDown: [1, 0], ArrowLeft: [0, -1], ArrowRight: [0, 1] }[event.key];
         if (!step) return;
         event.preventDefault();
         const from = at ?? { row: 0, column: 0 };
         const [down, across] = at ? step : [0, 0];
-        show(Math.min(last, Math.max(0, from.row + down)),
-          Math.min(columns - 1, Math.max(0, from.column + across)));
+        show({ row: Math.min(last, Math.max(0, from.row + down)),
+          column: Math.min(columns - 1, Math.max(0, from.column + across)) });
       });
     }
   }

@@ -1,0 +1,18 @@
+// @ts-check
+// On a phone, each row of a table that would be cut off becomes a block of labelled cells.
+function stackWideTables() {
+  const isPhone = matchMedia("screen and (max-width: 700px)").matches;
+  for (const table of document.querySelectorAll("table")) {
+    table.classList.remove("stacked");
+    const room = table.closest(".scroll")?.clientWidth ?? Infinity;
+    if (!isPhone || table.offsetWidth <= room) continue;
+
+    const heads = table.tHead?.rows[0].cells;
+    for (const cell of table.querySelectorAll("td")) cell.dataset.label = heads?.[cell.cellIndex]?.textContent ?? "";
+    table.classList.add("stacked");
+  }
+}
+
+stackWideTables();
+window.addEventListener("resize", stackWideTables);
+document.addEventListener("toggle", stackWideTables, { capture: true });
