@@ -49,6 +49,7 @@ pub mod tls;
 mod transparent;
 mod trials;
 pub mod wire_state;
+mod work;
 
 use serde_json::{Value, json};
 
