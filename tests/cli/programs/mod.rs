@@ -45,6 +45,7 @@ mod screen;
 pub mod secrets;
 mod suite;
 mod test_suites;
+mod threads;
 pub mod tls;
 mod transparent;
 mod trials;

@@ -91,6 +91,25 @@ fn failed_calls_are_the_programs_own_count_or_unknown() {
 }
 
 #[test]
+fn calls_are_counted_after_their_file_is_truncated_removed_or_rotated() {
+    let lab = lab_with(json!([]));
+    // The descriptor stays open between two changes, and the padding makes one write exceed a page.
+    let script = r#"
+call() { printf '{"call": 1,%5000s"kind": "read"}\n{"call": 1, "ok": true}\n' '' >&4; sleep 0.01; }
+for change in : ': >' rm 'mv -t .'; do
+    eval "$change $REBOUND_CALLS"
+    exec 4>>$REBOUND_CALLS
+    call; call
+done"#;
+    write_app(&lab, script);
+
+    assert_eq!(
+        report(&lab, "run s.json --no-advice -- bash app.sh")["calls"],
+        json!({"started": 8, "failed": 0, "unfinished": 0})
+    );
+}
+
+#[test]
 fn a_bad_line_of_calls_is_quoted_with_its_number() {
     let lab = lab_with(json!([]));
     let cases = [

@@ -66,12 +66,16 @@ pub(crate) fn duration_until(
     time.saturating_sub(absolute_on.map_or(0, |clock| caller.clock() + caller.clock_offset(clock)))
 }
 
-/// Reads a `struct timespec` as a deadline. A null pointer means none.
+/// Reads a `struct timespec` as a deadline. A null pointer means none. A call that is attempted again
+/// keeps the deadline of its first attempt.
 pub(crate) fn read_deadline(
-    caller: &impl Caller,
+    caller: &mut impl Caller,
     timespec: Address,
     absolute_on: Option<libc::clockid_t>,
 ) -> Result<u64, CallError> {
+    if let Some(deadline) = caller.progress().deadline {
+        return Ok(deadline);
+    }
     if timespec == 0 {
         return Ok(NEVER);
     }

@@ -494,7 +494,8 @@ impl TracedKernel {
                 .succeed_with(info, &signal.to_siginfo())
                 .and(returning(signal.number));
         }
-        if self.has_timed_out(read_deadline(self, timeout, None)?) {
+        let deadline = read_deadline(self, timeout, None)?;
+        if self.has_timed_out(deadline) {
             return Err(Errno::AGAIN.into());
         }
         self.block(AwaitedKernelEvent::Signals(awaited))

@@ -57,6 +57,9 @@ impl StandardOutputReader {
         output: &mut Vec<(StandardStream, Vec<u8>)>,
     ) -> Result<(), KernelError> {
         for ((pipe, line), stream) in self.pipes.iter_mut().zip(STREAMS) {
+            if !files.has_input(*pipe) {
+                continue;
+            }
             let bytes = files.read(*pipe, usize::MAX).unwrap_or_default();
             self.total_bytes += bytes.len();
             for part in bytes.split_inclusive(|byte| *byte == b'\n') {

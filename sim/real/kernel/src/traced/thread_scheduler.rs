@@ -4,7 +4,7 @@ use rebound_engine::Time;
 use rebound_preload::traced::{Tracee, TraceeStatus};
 
 use super::threads::{TracedThread, TracedThreadState};
-use super::tracer::unexpected_stop;
+use super::tracer::{WaitScope, unexpected_stop};
 use super::{TracedKernel, TracedOutput};
 use crate::arch::{self, Sysno};
 use crate::calls::time::{NEVER, UPTIME};
@@ -253,11 +253,15 @@ impl TracedKernel {
             return self.tracer.resume(tracee, signal).map(Some);
         }
 
-        let status = self.tracer.resume_unless_spinning(
-            tracee,
-            signal,
-            &self.processes[&self.current_pid].memory,
-        )?;
+        let process = &self.processes[&self.current_pid];
+        let scope = if tracee == process.leader {
+            WaitScope::Machine
+        } else {
+            WaitScope::Thread
+        };
+        let status = self
+            .tracer
+            .resume_unless_spinning(tracee, scope, signal, &process.memory)?;
         if status.is_none() {
             let now = self.clock();
             let thread = self.thread();

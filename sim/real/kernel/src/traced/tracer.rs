@@ -19,12 +19,43 @@ use crate::support;
 /// The status after the watchdog's interruption. A program's own `SIGSTOP` never reaches Linux.
 const INTERRUPTED: TraceeStatus = TraceeStatus::Signal(libc::SIGSTOP);
 
+/// The threads whose statuses a wait accepts.
+#[derive(Copy, Clone)]
+pub(super) enum WaitScope {
+    /// Every thread. Linux looks at each of them twice.
+    Machine,
+    /// Only the awaited one. The wait would never end if that were the first thread of its process, or
+    /// executed a program: both need the other threads to be reaped.
+    Thread,
+}
+
+/// The pace of spin probes. A probe costs as much as several milliseconds of computation, so each one
+/// that finds no spin makes the next ones rarer.
+#[derive(Default)]
+struct ProbeBackoff {
+    /// The probes since the last one that found a spin.
+    failures: u32,
+}
+
+impl ProbeBackoff {
+    /// Returns the watchdog's ticks until the next probe.
+    fn ticks(&self) -> u32 {
+        2 << self.failures.min(7)
+    }
+
+    /// Limits the wait for a spin that follows a long computation.
+    fn begin_computation(&mut self) {
+        self.failures = self.failures.min(3);
+    }
+}
+
 /// The real threads of one machine. Dropping it kills and reaps them.
 pub(super) struct Tracer {
     group_leader: Tracee,
     /// The threads that have stopped at least once and have not been reaped.
     alive: BTreeSet<Tracee>,
     pub(super) watchdog: SpinWatchdog,
+    backoff: ProbeBackoff,
 }
 
 /// Returns the error for a stop that the protocol of `ptrace` does not allow at this point.
@@ -47,19 +78,25 @@ impl Tracer {
             group_leader: tracee,
             alive: BTreeSet::from([tracee]),
             watchdog,
+            backoff: ProbeBackoff::default(),
         };
         // A seccomp policy, such as systemd's, may kill the caller of `ptrace`.
-        if tracer.wait_for(tracee)? == TraceeStatus::Killed(libc::SIGSYS) {
+        if tracer.wait_for(tracee, WaitScope::Machine)? == TraceeStatus::Killed(libc::SIGSYS) {
             return Err(KernelError::PtraceForbidden);
         }
         tracee.trace_descendants()?;
         Ok((tracer, tracee))
     }
 
-    /// Waits for any thread. Waiting for one alone could block forever, because Linux reports the
-    /// end of a process's first thread only after the others have been reaped.
-    fn next_status(&mut self) -> io::Result<(Tracee, TraceeStatus)> {
-        let (tracee, status) = wait_for_group(self.group_leader)?;
+    fn next_status(
+        &mut self,
+        awaited: Tracee,
+        scope: WaitScope,
+    ) -> io::Result<(Tracee, TraceeStatus)> {
+        let (tracee, status) = match scope {
+            WaitScope::Machine => wait_for_group(self.group_leader)?,
+            WaitScope::Thread => (awaited, awaited.wait()?),
+        };
         if matches!(status, TraceeStatus::Exited | TraceeStatus::Killed(_)) {
             self.alive.remove(&tracee);
         } else if status == TraceeStatus::Signal(libc::SIGSTOP) {
@@ -68,10 +105,10 @@ impl Tracer {
         Ok((tracee, status))
     }
 
-    fn wait_for(&mut self, tracee: Tracee) -> Result<TraceeStatus, KernelError> {
+    fn wait_for(&mut self, tracee: Tracee, scope: WaitScope) -> Result<TraceeStatus, KernelError> {
         self.watchdog.arm(tracee);
         let status = loop {
-            match self.next_status() {
+            match self.next_status(tracee, scope) {
                 Ok((reporter, status)) if reporter == tracee => break Ok(status),
                 // `execve` gives its caller the ID of the process's first thread.
                 Ok((_, TraceeStatus::Executed)) => {
@@ -98,7 +135,7 @@ impl Tracer {
         signal: i32,
     ) -> Result<TraceeStatus, KernelError> {
         tracee.resume(signal)?;
-        let status = self.wait_for(tracee)?;
+        let status = self.wait_for(tracee, WaitScope::Machine)?;
         // An interruption that has lost the race with another signal.
         if status == INTERRUPTED {
             self.resume(tracee, 0)
@@ -111,14 +148,15 @@ impl Tracer {
     pub(super) fn resume_unless_spinning(
         &mut self,
         tracee: Tracee,
+        scope: WaitScope,
         mut signal: i32,
         memory: &ProcessMemory,
     ) -> Result<Option<TraceeStatus>, KernelError> {
-        for attempt in 0_u32.. {
-            // Probes become rarer, so that they hardly slow down a long computation.
-            self.watchdog.interrupt_after(2 << attempt.min(7));
+        self.backoff.begin_computation();
+        loop {
+            self.watchdog.interrupt_after(self.backoff.ticks());
             tracee.resume(std::mem::take(&mut signal))?;
-            let status = self.wait_for(tracee)?;
+            let status = self.wait_for(tracee, scope)?;
             if status != INTERRUPTED {
                 if self.watchdog.end_computation() && status == TraceeStatus::CallEntry {
                     // The pending interruption would make Linux restart or cut short the call.
@@ -127,6 +165,7 @@ impl Tracer {
                 return Ok(Some(status));
             }
 
+            self.backoff.failures += 1;
             match spin::probe(tracee, memory)? {
                 SpinProbe::Spinning => break,
                 SpinProbe::Progressing | SpinProbe::Stopped(INTERRUPTED) => {}
@@ -137,6 +176,7 @@ impl Tracer {
             }
         }
 
+        self.backoff = ProbeBackoff::default();
         self.watchdog.end_computation();
         Ok(None)
     }
@@ -173,14 +213,14 @@ impl Tracer {
     /// Runs a thread until the end of its call, or the next event within it.
     pub(super) fn continue_call(&mut self, tracee: Tracee) -> Result<TraceeStatus, KernelError> {
         tracee.resume_call()?;
-        self.wait_for(tracee)
+        self.wait_for(tracee, WaitScope::Machine)
     }
 
     /// Returns the thread that `parent` has just created, once it has stopped.
     pub(super) fn adopt_child_of(&mut self, parent: Tracee) -> Result<Tracee, KernelError> {
         let child = parent.new_child()?;
         if self.alive.insert(child) {
-            self.wait_for(child)?;
+            self.wait_for(child, WaitScope::Machine)?;
         }
         self.continue_call(parent)?;
         Ok(child)
@@ -190,7 +230,9 @@ impl Tracer {
     pub(super) fn kill(&mut self, leader: Tracee) {
         // Until a thread is reaped, its ID cannot belong to another.
         if self.alive.contains(&leader) && leader.send_signal(libc::SIGKILL).is_ok() {
-            while self.alive.contains(&leader) && self.next_status().is_ok() {}
+            while self.alive.contains(&leader)
+                && self.next_status(leader, WaitScope::Machine).is_ok()
+            {}
         }
         self.alive.remove(&leader);
     }
@@ -201,5 +243,22 @@ impl Drop for Tracer {
         while let Some(tracee) = self.alive.first() {
             self.kill(*tracee);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failed_probes_delay_those_of_the_next_computation_by_a_bounded_time() {
+        let first_ticks_after = |failures| {
+            let mut backoff = ProbeBackoff { failures };
+            backoff.begin_computation();
+            backoff.ticks()
+        };
+
+        assert_eq!([0, 1, 2, 3, 100].map(first_ticks_after), [2, 4, 8, 16, 16]);
+        assert_eq!(ProbeBackoff { failures: 100 }.ticks(), 256);
     }
 }

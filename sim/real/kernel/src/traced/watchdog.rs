@@ -82,12 +82,12 @@ impl WatchdogState {
             return;
         }
 
-        // On a busy machine, most slow threads only wait for a processor, and need no probe.
-        let nanos = thread_nanos(tracee.real_id());
-        let may_have_run = nanos.is_none() || nanos != self.nanos_at_tick;
-        self.nanos_at_tick = nanos;
-        if may_have_run && let Some(ticks @ 1..) = &mut self.ticks_to_interruption {
-            *ticks -= 1;
+        if let Some(ticks @ 1..) = &mut self.ticks_to_interruption {
+            // On a busy machine, most slow threads only wait for a processor, and need no probe.
+            let nanos = thread_nanos(tracee.real_id());
+            let may_have_run = nanos.is_none() || nanos != self.nanos_at_tick;
+            self.nanos_at_tick = nanos;
+            *ticks -= u32::from(may_have_run);
             if *ticks == 0 {
                 // No thread can block this signal. It fails only if the process has ended.
                 let _ = tracee.send_signal(libc::SIGSTOP);

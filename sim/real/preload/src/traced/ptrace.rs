@@ -144,6 +144,12 @@ impl Tracee {
     pub fn step(self) -> io::Result<TraceeStatus> {
         // SAFETY: The request takes no pointer.
         unsafe { self.request(SINGLESTEP, 0, 0) }?;
+        self.wait()
+    }
+
+    /// Waits until the running thread stops or ends. Linux reports the end of a process's first thread
+    /// only after the others have been reaped.
+    pub fn wait(self) -> io::Result<TraceeStatus> {
         Ok(wait(self.0)?.1)
     }
 

@@ -1,7 +1,5 @@
 //! Follows one file as `tail -f` does, so that each of its lines has a virtual time.
 
-use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
 use crate::traced::{TracedKernel, TracedOutput};
@@ -38,8 +36,11 @@ impl TracedKernel {
         let Some(process) = self.followed.writer.take() else {
             return;
         };
+        let FollowedFile { path, offset, .. } = &self.followed;
         // A program may remove the file, which then has no new lines.
-        let added = self.read_followed_file().unwrap_or_default();
+        let Ok(added) = self.filesystem.read_tail(path, *offset, usize::MAX) else {
+            return;
+        };
         for line in added.split_inclusive(|byte| *byte == b'\n') {
             self.followed.offset += line.len() as u64;
             self.output.push(TracedOutput::Appended {
@@ -55,16 +56,5 @@ impl TracedKernel {
             self.report_appended_lines();
             self.followed.offset = 0;
         }
-    }
-
-    fn read_followed_file(&self) -> io::Result<Vec<u8>> {
-        let located = self.filesystem.locate(self.followed.path.clone());
-        let mut added = Vec::new();
-        if located.metadata()?.is_file() {
-            let mut file = File::open(&located.real_path)?;
-            file.seek(SeekFrom::Start(self.followed.offset))?;
-            file.read_to_end(&mut added)?;
-        }
-        Ok(added)
     }
 }

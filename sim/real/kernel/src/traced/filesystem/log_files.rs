@@ -1,7 +1,5 @@
 //! Reports the bytes that a program appends to its files, so that a log counts as output.
 
-use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
 use crate::traced::{TracedKernel, TracedOutput};
@@ -25,8 +23,8 @@ impl TracedKernel {
         }
 
         self.report_pending_append();
-        if let Ok(metadata) = self.filesystem.locate(path.to_owned()).metadata()
-            && metadata.is_file()
+        if let Ok(file) = self.filesystem.open_tail(path)
+            && let Ok(metadata) = file.metadata()
         {
             self.pending_append = Some(PendingAppend {
                 path: path.to_owned(),
@@ -36,25 +34,12 @@ impl TracedKernel {
     }
 
     pub(in crate::traced) fn report_pending_append(&mut self) {
-        let Some(append) = self.pending_append.take() else {
+        let Some(PendingAppend { path, offset }) = self.pending_append.take() else {
             return;
         };
         // A program may remove the file, which then has no new bytes.
-        if let Ok(bytes) = self.read_appended(&append) {
-            let path = append.path;
+        if let Ok(bytes) = self.filesystem.read_tail(&path, offset, MAX_MESSAGE_BYTES) {
             self.output.push(TracedOutput::Logged { path, bytes });
         }
-    }
-
-    fn read_appended(&self, append: &PendingAppend) -> io::Result<Vec<u8>> {
-        let located = self.filesystem.locate(append.path.clone());
-        let mut bytes = Vec::new();
-        if located.metadata()?.is_file() {
-            let mut file = File::open(&located.real_path)?;
-            file.seek(SeekFrom::Start(append.offset))?;
-            file.take(MAX_MESSAGE_BYTES as u64)
-                .read_to_end(&mut bytes)?;
-        }
-        Ok(bytes)
     }
 }

@@ -20,12 +20,13 @@ mod opening;
 mod paths;
 mod process_files;
 mod reopening;
+mod tails;
 mod watches;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
-use std::fs::{self, FileType, Metadata};
+use std::fs::{self, File, FileType, Metadata};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirEntryExt, MetadataExt};
@@ -129,6 +130,8 @@ pub(super) struct OverlayFileSystem {
     provided: BTreeSet<PathBuf>,
     /// True if a JVM's class-data archive is among them.
     has_class_archive: Cell<bool>,
+    /// The files that [`open_tail`](Self::open_tail) keeps open, by virtual path.
+    tails: BTreeMap<OsString, File>,
     policy: &'static FilePolicy,
     inodes: InodeTable,
     locks: Vec<WholeFileLock>,
@@ -184,6 +187,7 @@ impl OverlayFileSystem {
             opened: Default::default(),
             provided: BTreeSet::new(),
             has_class_archive: Cell::new(false),
+            tails: BTreeMap::new(),
             policy: options.file_policy,
             inodes: InodeTable::default(),
             locks: Vec::new(),

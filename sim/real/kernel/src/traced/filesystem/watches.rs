@@ -153,6 +153,10 @@ impl TracedKernel {
     /// Records a change of the file at a virtual path. `event` is one of inotify's, as its directory
     /// gets it.
     pub(super) fn on_file_changed(&mut self, path: &Path, inode: u64, event: u32) {
+        // After any change but a write, a path may lead to another file.
+        if event != libc::IN_MODIFY {
+            self.filesystem.tails.clear();
+        }
         if event != libc::IN_CLOSE_WRITE {
             self.stamp(inode, event == libc::IN_MODIFY);
         }

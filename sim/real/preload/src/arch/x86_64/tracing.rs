@@ -17,7 +17,8 @@ core::arch::global_asm!(
     options(att_syntax),
 );
 
-/// The general registers of a thread: `struct user_regs_struct`.
+/// The general registers of a thread: `struct user_regs_struct`, without the segment registers at its
+/// end. Nothing here changes those, and Linux is slow to transfer them.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(C)]
 pub struct Registers {
@@ -37,10 +38,9 @@ pub struct Registers {
     pub instruction_pointer: u64,
     cs_and_flags: [u64; 2],
     pub stack_pointer: u64,
-    segments: [u64; 7],
 }
 
-const _: () = assert!(size_of::<Registers>() == 27 * 8);
+const _: () = assert!(size_of::<Registers>() == 20 * 8);
 
 impl Registers {
     /// The note type and the size of each register set in the structure: `NT_PRSTATUS`.
