@@ -2,8 +2,9 @@
 
     python3 benches/programs.py REBOUND SERVER [OTHER_REBOUND…]
 
-The interpreter needs redis-py. For the times, a client sends 100 requests a second through a
-primary's crash, with three real servers and three Sentinels. The builds take turns.
+Run examples/clients/install and tests/scorecard/java/install first. Each client sends requests
+through a primary's crash, with three real servers and three Sentinels. The builds take turns, and
+ratios compare with the first.
 """
 
 import json
@@ -12,105 +13,106 @@ import statistics
 import subprocess
 import sys
 import tempfile
-import time
 from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-CLIENT = [sys.executable, str(ROOT / "examples/clients/python/redis_py.py")]
-WRITER = [sys.executable, str(ROOT / "benches/unique_writes.py")]
-SEED_OPTIONS = {"run": ["--seed", "1"], "sweep": ["--seeds", "1..2"]}
-SHORT_SECONDS, LONG_SECONDS = 20, 140
+CLIENTS = ROOT / "examples/clients"
+PYTHON = CLIENTS / "target/python/bin/python"
+JARS = ROOT / "tests/scorecard/target/java/libraries/jars/*"
+SECONDS = 20
 FEW_REQUESTS, MANY_REQUESTS = 100_000, 400_000
 REPEATS = 3
+
+Words = list[str | Path]
 
 
 @dataclass(frozen=True)
 class Cost:
     """What a command used. The peak memory is that of its largest process."""
 
-    wall_seconds: float
     processor_seconds: float
-    peak_bytes: float
+    peak_bytes: int
 
 
-def scenario(seconds: int, *, crash: bool) -> str:
+def scenario(*, crash: bool) -> str:
     fields = json.loads((ROOT / "scenarios/sentinel-classic-crash.json").read_text())
-    fields["phases"]["load_until"] = f"{seconds}s"
+    fields["phases"]["load_until"] = f"{SECONDS}s"
     # A flagged seed would run twice.
-    for check in ("connection-storm", "error-surfaced"):
+    for check in ("connection-storm", "error-surfaced", "long-outage"):
         fields["checks"][check] = {"enabled": False}
     if not crash:
         fields["timeline"] = []
     return json.dumps(fields)
 
 
-def measure(command: list[str]) -> Cost:
-    started = time.monotonic()
+def measure(command: Words) -> Cost:
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
         assert process.stdout
         report = process.stdout.read().decode()
         _, status, usage = os.wait4(process.pid, 0)
     if status != 0:
         sys.exit(f"the run was not clean: {report}")
-    elapsed = time.monotonic() - started
-    return Cost(elapsed, usage.ru_utime + usage.ru_stime, usage.ru_maxrss * 1024)
+    return Cost(usage.ru_utime + usage.ru_stime, usage.ru_maxrss * 1024)
 
 
-def median_costs(builds: list[str], arguments: list[str], repeats: int) -> list[Cost]:
-    """Runs each build with the same arguments, and returns the medians of each."""
-    rounds = [[measure([build, *arguments]) for build in builds] for _ in range(repeats)]
-    return [
-        Cost(
-            statistics.median(cost.wall_seconds for cost in costs),
-            statistics.median(cost.processor_seconds for cost in costs),
-            statistics.median(cost.peak_bytes for cost in costs),
-        )
+def print_times(name: str, builds: list[str], arguments: Words) -> list[float]:
+    """Prints the median processor time of each build, and returns its ratio to that of the first."""
+    rounds = [[measure([build, *arguments]) for build in builds] for _ in range(REPEATS)]
+    medians = [
+        statistics.median(cost.processor_seconds for cost in costs)
         for costs in zip(*rounds, strict=True)
     ]
+    print(f"{name}:", ", ".join(f"{each:.2f} s ({each / medians[0]:.2f})" for each in medians))
+    return [each / medians[0] for each in medians]
 
 
-def print_times(builds: list[str], server: str, file: Path) -> None:
-    for seconds in (SHORT_SECONDS, LONG_SECONDS):
-        file.write_text(scenario(seconds, crash=True))
-        for command, seeds in SEED_OPTIONS.items():
-            print(f"{command}, {seconds} virtual seconds")
-            arguments = [command, str(file), *seeds, "--server", server, "--", *CLIENT]
-            for build, cost in zip(builds, median_costs(builds, arguments, REPEATS), strict=True):
-                print(
-                    f"  {build}: {cost.processor_seconds:.2f} processor seconds, "
-                    f"{cost.wall_seconds:.2f} s elapsed, {cost.peak_bytes / 1e6:.0f} MB"
-                )
+def print_stacks(builds: list[str], run: Words, classes: str) -> None:
+    source = ROOT / "benches/LettuceClient.java"
+    subprocess.run(["javac", "-cp", JARS, "-d", classes, source], check=True)
+    stacks: dict[str, Words] = {
+        "redis-py": [PYTHON, CLIENTS / "python/redis_py.py"],
+        "ioredis": ["node", CLIENTS / "node/ioredis.mjs"],
+        "go-redis": [CLIENTS / "target/go-redis"],
+        "Lettuce": ["java", "-cp", f"{JARS}:{classes}", "LettuceClient"],
+    }
+    rows = [print_times(name, builds, [*run, "--", *client]) for name, client in stacks.items()]
+    means = map(statistics.mean, zip(*rows, strict=True))
+    print("mean ratio:", ", ".join(f"{mean:.2f}" for mean in means))
+
+    writer: Words = ["--", PYTHON, ROOT / "benches/tls_writer.py"]
+    print_times("a writer without TLS", builds, [*run, *writer, "plain"])
+    print_times("the same with TLS", builds, [*run, "--tls", "all", *writer, "tls"])
 
 
-def print_memory(builds: list[str], server: str, file: Path) -> None:
-    file.write_text(scenario(SHORT_SECONDS, crash=False))
-    arguments = ["run", str(file), "--server", server, "--", *WRITER]
-    few = median_costs(builds, [*arguments, str(FEW_REQUESTS)], repeats=1)
-    many = median_costs(builds, [*arguments, str(MANY_REQUESTS)], repeats=1)
-    print("memory for each further request")
-    for build, small, large in zip(builds, few, many, strict=True):
-        growth = (large.peak_bytes - small.peak_bytes) / (MANY_REQUESTS - FEW_REQUESTS)
-        print(f"  {build}: {growth:.0f} bytes")
+def print_memory(build: str, run: Words) -> None:
+    writer: Words = [build, *run, "--", PYTHON, ROOT / "benches/unique_writes.py"]
+    few = measure([*writer, str(FEW_REQUESTS)])
+    many = measure([*writer, str(MANY_REQUESTS)])
+    growth = (many.peak_bytes - few.peak_bytes) / (MANY_REQUESTS - FEW_REQUESTS)
+    print(f"memory for each further request: {growth:.0f} bytes")
 
 
 def print_first_pass(build: str, server: str) -> None:
-    client = [sys.executable, str(ROOT / "tests/ground_truth/correct.py"), "calls"]
+    client: Words = [PYTHON, ROOT / "tests/ground_truth/correct.py", "calls"]
     for mode in ("standalone", "dns", "sentinel", "cluster"):
         options = ["--mode", mode, "--server", server, "--max-time", "0"]
         cost = measure([build, "test", *options, "--", *client])
-        print(f"test, first pass, {mode}: {cost.processor_seconds:.1f} processor seconds")
+        print(f"test, first pass, {mode}: {cost.processor_seconds:.1f} s")
 
 
 def main() -> None:
     if len(sys.argv) < 3:
         sys.exit(__doc__)
     rebound, server, *others = sys.argv[1:]
-    print_first_pass(rebound, server)
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, "scenario.json")
-        print_times([rebound, *others], server, file)
-        print_memory([rebound, *others], server, file)
+        run: Words = ["run", file, "--seed", "1", "--server", server]
+        file.write_text(scenario(crash=True))
+        print_stacks([rebound, *others], run, folder)
+        file.write_text(scenario(crash=False))
+        print_memory(rebound, run)
+    print_first_pass(rebound, server)
 
 
 if __name__ == "__main__":
