@@ -60,6 +60,6 @@ pub use swarm::{FaultSearchOptions, swarm};
 
 pub use rebound_pool::{
     Error, ProgressListener, Seeds, Shard, SweepOptions, SweepProgress, SweepResult,
-    available_threads, files, panics, pool, sample, sweep, verify,
+    available_threads, files, memo, panics, pool, sample, sweep, verify,
 };
 use rebound_pool::{checkpoint, error, memory_limit, observer, run_spec, seeds};

@@ -2,6 +2,7 @@
 //!
 //! - [`run_spec`] executes one run, and [`verify`] checks that it is deterministic.
 //! - [`pool`] runs many on threads, each with its own world, and [`panics`] catches their panics.
+//!   Jobs share results through [`memo`].
 //! - [`sweep()`] sums the runs of a range of [`seeds`], whose default size [`sample`] decides.
 //! - [`checkpoint`] saves the results of a job so far, through [`files`].
 //! - [`sinks`] measure a run from its events.
@@ -9,6 +10,7 @@
 pub mod checkpoint;
 pub mod error;
 pub mod files;
+pub mod memo;
 pub mod memory_limit;
 pub mod observer;
 pub mod panics;

@@ -37,12 +37,10 @@ pub(super) fn update_entries(
 ) -> Result<Vec<ScenarioTestResult>, Error> {
     let pool = Pool::new(threads, ResultOrder::OfJobs);
     let updated = pool.map(pinned.iter().zip(&*judged), |(pinned, judged)| {
+        let kept = judged.kept.clone();
         let run = judged.result.run.as_ref();
-        let Some(entry) = judged.kept.clone() else {
-            return Ok::<_, Error>(None);
-        };
-        let entry = with_schedule(entry, &pinned.task, run)?;
-        Ok(Some(with_further_runs(entry, &pinned.task, run)))
+        kept.map(|entry| complete_entry(entry, &pinned.task, run))
+            .transpose()
     })?;
 
     // New entries come back only if their runs have tested something.
@@ -77,47 +75,45 @@ pub(super) fn update_entries(
     Ok(kept)
 }
 
-/// Returns the entry that expects `run`, with the further runs that can confirm a later change.
-fn with_further_runs(
-    mut entry: RegressionEntry,
-    item: &RegressionTask,
-    run: Option<&RunReport>,
-) -> RegressionEntry {
-    // An entry from the other architecture stays as it is.
-    let is_measured = entry.harm.is_some() && entry.architecture_mismatch().is_none();
-    if is_measured && let (&RegressionTaskKind::Seed(seed, _), Some(run)) = (&item.what, run) {
-        entry.further_runs = Some(item.measure_further_runs(seed, &entry, run.events));
-    }
-    entry
-}
-
-/// Returns the entry that expects `run`, with a schedule that reproduces its findings if the budget
-/// finds a small one.
-fn with_schedule(
+/// Adds a schedule and the further runs to the entry that expects `run`.
+fn complete_entry(
     mut entry: RegressionEntry,
     item: &RegressionTask,
     run: Option<&RunReport>,
 ) -> Result<RegressionEntry, Error> {
-    let Some(run) = run else {
+    let (&RegressionTaskKind::Seed(seed, _), Some(run)) = (&item.what, run) else {
         return Ok(entry);
     };
+
     // A schedule takes hundreds of runs to reduce, and its choices fit only one build.
-    if entry.has_real_software() {
-        return Ok(entry);
+    if !entry.has_real_software() {
+        entry.schedule = find_schedule(&entry, item, seed, run)?;
+    }
+    // An entry from the other architecture stays as it is.
+    if entry.harm.is_some() && entry.architecture_mismatch().is_none() {
+        entry.further_runs = Some(item.measure_further_runs(seed, &entry, run.events));
+    }
+    Ok(entry)
+}
+
+/// Returns a schedule that reproduces the findings of `run`, if the budget finds a small one.
+fn find_schedule(
+    entry: &RegressionEntry,
+    item: &RegressionTask,
+    seed: u64,
+    run: &RunReport,
+) -> Result<Option<Schedule>, Error> {
+    if run.verdict != Verdict::Flagged {
+        return Ok(None);
     }
 
-    let stored = entry.schedule.take();
-    let (&RegressionTaskKind::Seed(seed, _), Verdict::Flagged) = (&item.what, run.verdict) else {
-        return Ok(entry);
-    };
-
-    entry.schedule = item.run_spec(seed).with_runner(|runner| {
+    item.run_spec(seed).with_runner(|runner| {
         let reproduces = |runner: &mut ScenarioRunner, schedule: &Schedule| {
             entry.judge_findings(&runner.follow(seed, schedule, &mut NoTrace))
                 != CheckOutcome::Failed
         };
         // The stored schedule and the empty one need no reduction, so they are tried first.
-        let mut candidates = stored.into_iter().chain([Schedule::default()]);
+        let mut candidates = entry.schedule.iter().cloned().chain([Schedule::default()]);
         if let Some(schedule) = candidates.find(|schedule| reproduces(runner, schedule)) {
             return Some(schedule);
         }
@@ -143,8 +139,7 @@ fn with_schedule(
             .find(|start| trial(start) == Some(true))?;
         let reduced = reduce(start, trial);
         (reduced.choices.len() <= MAX_CHOICES).then_some(reduced)
-    })?;
-    Ok(entry)
+    })
 }
 
 /// Removes ever smaller slices from `schedule`. `trial` tells whether a schedule reproduces the
@@ -153,6 +148,10 @@ fn reduce(mut schedule: Schedule, mut trial: impl FnMut(&Schedule) -> Option<boo
     let mut width = schedule.choices.len();
     while width > 1 {
         width = width.div_ceil(2);
+        // A long schedule that needs this many slices will stay long.
+        if schedule.choices.len() > MAX_CHOICES.max(8 * width) {
+            break;
+        }
         let mut start = 0;
         // The empty schedule is known to fail.
         while start < schedule.choices.len() && width < schedule.choices.len() {
@@ -172,6 +171,18 @@ mod tests {
     use rebound_engine::{ChoiceValue, RandomChoiceName};
 
     use super::*;
+
+    #[test]
+    fn a_long_schedule_that_needs_every_slice_gets_few_trials() {
+        let name = |n| format!("a think {n}").parse().expect("a name");
+        let choice = |n| (name(n), ChoiceValue::Number(1));
+        let mut trials = 0;
+        reduce((1..=3_000).map(choice).collect(), |_| {
+            trials += 1;
+            Some(false)
+        });
+        assert_eq!(trials, 2 + 4 + 8);
+    }
 
     #[test]
     fn reduction_keeps_exactly_the_choices_that_matter() {

@@ -173,11 +173,13 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         let is_other_version = self.options.subject.servers.is_none() && case.version.name != named;
         self.entries[entry].scenario_version = is_other_version.then(|| named.to_owned());
 
+        let earlier = self.selection.pinned.last();
         let task = RegressionTask {
             plan: case.plan,
             version: case.version,
             what: RegressionTaskKind::Seed(case.seed, self.entries[entry].findings.clone()),
             location: FileLocation::of(regression_file(&self.options.folder)),
+            cache: earlier.map_or_else(Arc::default, |pinned| Arc::clone(&pinned.task.cache)),
         };
         self.selection.pinned.push(PinnedTask { entry, task });
     }

@@ -13,6 +13,7 @@ use rebound_sim::scenario::{
 use rebound_sim::valkey::Behaviour;
 
 use super::RegressionCheckError;
+use super::baseline::FurtherSeedCache;
 use super::file::RegressionEntry;
 use super::location::FileLocation;
 use super::subject::CheckSubject;
@@ -31,6 +32,7 @@ pub struct RegressionTask {
     pub what: RegressionTaskKind,
     /// The place that declares it.
     pub location: FileLocation,
+    pub(super) cache: Arc<FurtherSeedCache>,
 }
 
 impl RegressionTask {
@@ -216,6 +218,7 @@ fn regression_tasks<'e>(
     let positions = files::read_text(&file).ok().and_then(ValuePositions::parse);
     // Most entries are further seeds of one plan.
     let mut plans = BTreeMap::new();
+    let cache = Arc::default();
     let mut items = Vec::new();
     for (number, regression) in regressions {
         let path = regression.scenario_file(folder);
@@ -292,6 +295,7 @@ fn regression_tasks<'e>(
                 plan,
                 what: RegressionTaskKind::Seed(seed, regression.findings.clone()),
                 location: FileLocation::inside(&file, positions.as_ref(), &entry),
+                cache: Arc::clone(&cache),
             };
             items.push(PinnedTask {
                 entry: number,
@@ -332,6 +336,7 @@ fn expectation_tasks(
             version,
             what: RegressionTaskKind::Expectation(number, seeds),
             location: location.clone(),
+            cache: Arc::default(),
         }));
     }
     Some(ScenarioTasks {

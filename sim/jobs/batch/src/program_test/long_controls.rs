@@ -1,22 +1,17 @@
 //! The runs without faults that last as long as a trial's run. The trials of a program share them.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock};
-
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
 use serde_json::Value;
 
 use crate::Error;
-use crate::pool::lock;
+use crate::memo::Memo;
 use crate::run_spec::RunSpec;
-
-type SharedRun = Arc<OnceLock<Result<RunSpec, Error>>>;
 
 /// The recorded runs, by the text of their scenario.
 #[derive(Default)]
-pub(super) struct LongControls(Mutex<BTreeMap<String, SharedRun>>);
+pub(super) struct LongControls(Memo<String, Result<RunSpec, Error>>);
 
 impl LongControls {
     /// Returns the run of `plan` without its faults. `record` executes a scenario that is new.
@@ -33,14 +28,14 @@ impl LongControls {
         scenario.set_phase(RunPhase::FaultsUntil, Duration(plan.limits.load_until.0));
         let scenario = scenario.into_document();
 
-        let shared = Arc::clone(lock(&self.0).entry(scenario.to_string()).or_default());
-        shared.get_or_init(|| record(&scenario)).clone()
+        self.0.get(scenario.to_string(), || record(&scenario))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use std::cell::Cell;
+    use std::sync::Arc;
 
     use rebound_sim::scenario::{parse, validate_document};
 

@@ -8,10 +8,12 @@ mod of_tests;
 mod record;
 
 use std::cell::OnceCell;
+use std::sync::Arc;
 
 use rebound_engine::Schedule;
 use rebound_sim::harm_change::{HarmChange, HarmTrend};
 use rebound_sim::results::{CheckId, FindingIdentity, RunHarm, RunReport, Verdict};
+use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_trial::comparison::HarmFigures;
 use schemars::JsonSchema;
@@ -20,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use super::file::RegressionEntry;
 use super::tasks::RegressionTask;
 use crate::error::Error;
+use crate::memo::Memo;
 use evidence::{FurtherEvidence, FurtherRunPair};
 use record::{KeptRunRecord, MAX_SEEDS, with_any_harm};
 
@@ -38,6 +41,11 @@ const RATE_FACTOR: u64 = 4;
 
 /// The events that those seeds may take, unless they would be too few to show a rate.
 const RATE_EVENT_BUDGET: u64 = 2 * EVENT_BUDGET;
+
+/// The records of further seeds, by the plan's address, the version's name and the seed. The further
+/// seeds of a scenario's entries overlap. Each record keeps its plan alive, so no address is reused.
+pub(super) type FurtherSeedCache =
+    Memo<(usize, &'static str, u64), (Arc<Plan>, Option<KeptRunRecord>)>;
 
 /// Returns the record of a run, unless its harm is unknown.
 fn record_of_run(run: &RunReport) -> Option<KeptRunRecord> {
@@ -86,7 +94,14 @@ impl RegressionTask {
 
     /// Returns the record of a further run. One that breaks says nothing about the kept seed.
     fn record_of(&self, seed: u64, schedule: Option<&Schedule>) -> Option<KeptRunRecord> {
-        record_of_run(&self.measure(seed, schedule).ok()?)
+        let execute = || record_of_run(&self.measure(seed, schedule).ok()?);
+        if schedule.is_some() {
+            return execute();
+        }
+
+        let key = (Arc::as_ptr(&self.plan).addr(), self.version.name, seed);
+        let (_, record) = self.cache.get(key, || (Arc::clone(&self.plan), execute()));
+        record
     }
 
     /// Executes the further runs of `entry`, whose seed has taken `events`.

@@ -13,7 +13,7 @@ pub(super) const MAX_SEEDS: u64 = 128;
 
 /// The part of a run's result that a later run is compared with.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct KeptRunRecord {
+pub(crate) struct KeptRunRecord {
     pub figures: HarmFigures,
     pub findings: BTreeSet<FindingIdentity>,
 }

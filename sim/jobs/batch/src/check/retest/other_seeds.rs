@@ -4,7 +4,7 @@
 //! that is still there, or one that has taken its place. The scenario's other seeds make such a
 //! false pass much less likely.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_sim::results::{CheckId, Owner};
@@ -16,6 +16,7 @@ use super::target::SeedRetest;
 use crate::check::RegressionCheckProgress;
 use crate::check::execute::is_excused;
 use crate::error::Error;
+use crate::memo::Memo;
 use crate::observer::ProgressListener;
 use crate::run_spec::RunSpec;
 use rebound_trial::paired::is_conclusive;
@@ -98,7 +99,7 @@ pub(super) fn search(
         }
     }
 
-    let mut controls = ControlFindings::default();
+    let controls = Memo::default();
     for indices in scenarios.values() {
         let mut results: BTreeMap<usize, OtherSeedResults> = BTreeMap::new();
         let case = retests[indices[0]].task.run_spec(0);
@@ -117,11 +118,11 @@ pub(super) fn search(
             let evidence = &mut evidence[index];
             let unkept = results.judge_kept_findings(evidence);
             if !unkept.is_empty() {
-                let control = match &retests[index].control {
-                    Some(control) => Some(controls.of(control, seeds, pool)?),
-                    None => None,
-                };
-                judge_unkept_harm(&unkept, control, evidence);
+                let control = retests[index].control.as_ref().map(|control| {
+                    let key = (control.version.name, control.plan.arguments());
+                    controls.get(key, || findings_of(control, seeds, pool))
+                });
+                judge_unkept_harm(&unkept, control.transpose()?.as_ref(), evidence);
             }
             results.require_conclusive_run(evidence);
         }
@@ -164,32 +165,20 @@ fn run(case: &RunSpec, fail_on: Option<&[Owner]>) -> Result<Option<OtherSeedRun>
     }
 }
 
-/// The findings of the other seeds under each kept version, by its name and the scenario's arguments.
-#[derive(Default)]
-struct ControlFindings(BTreeMap<(&'static str, String), CausesByCheck>);
-
-impl ControlFindings {
-    /// Returns the findings that `control` has with any of the seeds `0..seeds`. Another version
-    /// shifts the timing, so the same harm may be in another one of them.
-    fn of(
-        &mut self,
-        control: &RunSpec,
-        seeds: u64,
-        pool: &mut ObservedPool<'_, impl ProgressListener<RegressionCheckProgress>>,
-    ) -> Result<&CausesByCheck, Error> {
-        let key = (control.version.name, control.plan.arguments());
-        if !self.0.contains_key(&key) {
-            let mut all = CausesByCheck::new();
-            for_each_seed(control, seeds, None, pool, |_, run| {
-                for (check, causes) in run.into_iter().flat_map(|run| &run.causes) {
-                    let known: &mut BTreeSet<String> = all.entry(check.clone()).or_default();
-                    known.extend(causes.iter().cloned());
-                }
-            })?;
-            self.0.insert(key.clone(), all);
+/// Returns the findings that `control` has with any of the seeds `0..seeds`. Another version shifts
+/// the timing, so the same harm may be in another one of them.
+fn findings_of(
+    control: &RunSpec,
+    seeds: u64,
+    pool: &mut ObservedPool<'_, impl ProgressListener<RegressionCheckProgress>>,
+) -> Result<CausesByCheck, Error> {
+    let mut all = CausesByCheck::new();
+    for_each_seed(control, seeds, None, pool, |_, run| {
+        for (check, causes) in run.into_iter().flat_map(|run| &run.causes) {
+            all.entry(check.clone()).or_default().extend(causes.clone());
         }
-        Ok(&self.0[&key])
-    }
+    })?;
+    Ok(all)
 }
 
 impl OtherSeedResults {

@@ -79,7 +79,7 @@ impl<'a> SeedRetest<'a> {
                 version,
                 // A retest expects no finding, so the explanation of a failure may choose among all.
                 what: RegressionTaskKind::Seed(seed, Vec::new()),
-                location: kept.location.clone(),
+                ..kept.clone()
             },
             kept,
         })
