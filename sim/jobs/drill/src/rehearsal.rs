@@ -13,7 +13,7 @@ use rebound_import::variation::{AssumedRange, AssumedSubject, Variation};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::StoppedProcesses;
 use rebound_trial::figures::FailoverFigures;
-use rebound_trial::measure::{Trial, why_real_servers};
+use rebound_trial::measure::{MeasuredTrial, Trial, why_real_servers};
 
 use crate::settings::{FIRST_SEED, RehearsalSettings};
 
@@ -139,11 +139,12 @@ impl Rehearsal<'_> {
     }
 
     /// Returns the answer with the seed that is `offset` after the default one, unless the drill cannot
-    /// run, or did not finish and so did less harm.
+    /// run, or did not finish and so did less harm. `visit` sees the runs.
     pub(crate) fn answer(
         &self,
         trial: &Trial,
         offset: u64,
+        visit: impl FnOnce(&MeasuredTrial),
     ) -> Result<Option<FailoverFigures>, Error> {
         self.settings.check_interrupt()?;
         if trial.obstacle().is_some() {
@@ -151,6 +152,7 @@ impl Rehearsal<'_> {
         }
 
         let measured = trials::measure_unexplained(trial, FIRST_SEED + offset)?;
+        visit(&measured);
         Ok(measured.runs[0].is_complete().then_some(measured.figures))
     }
 }

@@ -9,6 +9,7 @@ use rebound_batch::sample::work_of_run;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::measure::{MeasuredTrial, Trial};
+use rebound_trial::observation::TrialRun;
 use rebound_view::count;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -44,6 +45,15 @@ pub struct DrillSample {
     pub runs: Vec<DrillRun>,
     /// True if the limit on work left seeds out.
     is_limited: bool,
+    /// The work of the runs, in events. It decides the budget of the search for fixes.
+    #[serde(default)]
+    pub(crate) events: u64,
+}
+
+/// Returns the work of the runs that have measured `trial`.
+pub(crate) fn events_of(trial: &Trial, measured: &MeasuredTrial) -> u64 {
+    let work = |run: &TrialRun| work_of_run(&trial.plan, trial.version, &run.report);
+    measured.runs.iter().map(work).sum()
 }
 
 impl DrillSample {
@@ -57,7 +67,6 @@ impl DrillSample {
     ) -> Result<DrillSample, Error> {
         let seeds = settings.seeds;
         let mut sample = DrillSample::default();
-        let mut events = 0;
         let default_seeds = if drill.is_rolling() {
             ROLLOUT_SEEDS
         } else {
@@ -72,7 +81,7 @@ impl DrillSample {
             } else {
                 MAX_EVENTS
             };
-            if seeds.is_none() && (is_settled || events >= budget) {
+            if seeds.is_none() && (is_settled || sample.events >= budget) {
                 sample.is_limited = !is_settled;
                 break;
             }
@@ -82,9 +91,7 @@ impl DrillSample {
                 settings.check_interrupt()?;
                 let seed = FIRST_SEED + done;
                 let measured = measure(trial, seed)?;
-                for run in &measured.runs {
-                    events += work_of_run(&trial.plan, trial.version, &run.report);
-                }
+                sample.events += events_of(trial, &measured);
 
                 let harm = measured.figures.clone();
                 sample.runs.push(DrillRun {

@@ -1,9 +1,10 @@
 //! Varies each assumption between its extremes, and finds those on which an answer depends.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use rebound_batch::Error;
+use rebound_batch::memo::Memo;
 use rebound_batch::pool::{Pool, ResultOrder};
 use rebound_import::drill::{approximate, with_light_load};
 use rebound_import::options::FailoverKind;
@@ -135,10 +136,10 @@ fn vary(
     ranges: &[AssumedRange],
 ) -> Result<Vec<VariedAssumption>, Error> {
     let name = drill.name();
-    let mut runner = VariationRunner {
+    let runner = VariationRunner {
         rehearsal,
         drill,
-        answers: BTreeMap::new(),
+        answers: Memo::default(),
     };
 
     let mut entries = Vec::new();
@@ -179,11 +180,11 @@ struct VariationRunner<'a> {
     rehearsal: &'a Rehearsal<'a>,
     drill: FailoverKind,
     /// The model's answers so far, by the scenario's hash and the seed's offset.
-    answers: BTreeMap<(u128, u64), Option<FailoverFigures>>,
+    answers: Memo<(u128, u64), Result<Option<FailoverFigures>, Error>>,
 }
 
 impl VariationRunner<'_> {
-    fn compare(&mut self, extreme: &Variation) -> Result<AnswerPair, Error> {
+    fn compare(&self, extreme: &Variation) -> Result<AnswerPair, Error> {
         let assumed = self.rehearsal.vary(self.drill, &[]);
         let varied = self
             .rehearsal
@@ -205,7 +206,7 @@ impl VariationRunner<'_> {
     }
 
     /// Screens with a light load, and confirms a difference with all clients.
-    fn compare_on_model(&mut self, assumed: &Trial, varied: &Trial) -> Result<AnswerPair, Error> {
+    fn compare_on_model(&self, assumed: &Trial, varied: &Trial) -> Result<AnswerPair, Error> {
         let Some((light_assumed, light_varied)) = approximate(assumed).zip(approximate(varied))
         else {
             return Ok(None);
@@ -241,7 +242,8 @@ impl VariationRunner<'_> {
             let Some(light) = with_light_load(trial) else {
                 return Ok(None);
             };
-            match self.rehearsal.answer(&Trial { version, ..light }, 0) {
+            let trial = Trial { version, ..light };
+            match self.rehearsal.answer(&trial, 0, |_| {}) {
                 // The server in `PATH` may lack one of the settings.
                 Err(Error::Input(_) | Error::Process(_)) => Ok(None),
                 result => result,
@@ -250,21 +252,10 @@ impl VariationRunner<'_> {
         Ok(run(assumed)?.zip(run(varied)?))
     }
 
-    fn on_model(&mut self, trial: &Trial, offset: u64) -> Result<Option<FailoverFigures>, Error> {
-        let key = (trial.plan.hash, offset);
-        if let Some(known) = self.answers.get(&key) {
-            return Ok(known.clone());
-        }
-
-        let version = trial.plan.version;
-        let harm = self.rehearsal.answer(
-            &Trial {
-                version,
-                ..trial.clone()
-            },
-            offset,
-        )?;
-        self.answers.insert(key, harm.clone());
-        Ok(harm)
+    fn on_model(&self, trial: &Trial, offset: u64) -> Result<Option<FailoverFigures>, Error> {
+        let mut trial = trial.clone();
+        trial.version = trial.plan.version;
+        let run = || self.rehearsal.answer(&trial, offset, |_| {});
+        self.answers.get((trial.plan.hash, offset), run)
     }
 }

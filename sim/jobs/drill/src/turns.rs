@@ -143,7 +143,7 @@ fn rerun(
     let positions = changed.positions(drill, &[]);
     let trials = positions.iter().filter(|(own, _)| *own == position);
     let answers = trials.cartesian_product(FRESH_SEEDS);
-    let answers = answers.map(|((_, trial), seed)| changed.answer(trial, seed));
+    let answers = answers.map(|((_, trial), seed)| changed.answer(trial, seed, |_| {}));
     answers.flatten_ok().collect()
 }
 

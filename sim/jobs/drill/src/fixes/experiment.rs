@@ -144,17 +144,6 @@ impl DrillExperiment<'_> {
         self.has_deferred |= is_deferred;
         is_deferred
     }
-
-    fn check_safety(&self, changes: &[Change]) -> Result<SafetyFindings, Error> {
-        let AdviceTarget { kind, harm, .. } = self.target;
-        let safety = self.safety;
-
-        let mut findings = SafetyFindings::new(kind, harm);
-        safety.run(self.runs, &safety.as_assumed, changes, &mut findings)?;
-        let extremes = safety.extremes_for(self.runs, changes);
-        safety.run(self.runs, &extremes, changes, &mut findings)?;
-        Ok(findings)
-    }
 }
 
 impl ChangeExperiment for DrillExperiment<'_> {
@@ -191,6 +180,11 @@ impl ChangeExperiment for DrillExperiment<'_> {
             return Ok(None);
         }
 
+        if self.runs.is_over_budget() {
+            self.obstacle.get_or_insert(AdviceObstacle::OverBudget);
+            return Ok(None);
+        }
+
         let Some(harm) = self.runs.measure(self.target.row.failover, changes)? else {
             return Ok(None);
         };
@@ -204,7 +198,7 @@ impl ChangeExperiment for DrillExperiment<'_> {
             return Ok(None);
         }
 
-        let findings = self.check_safety(changes)?;
+        let findings = self.safety.run(self.runs, self.target, changes)?;
         if let Some(objection) = findings.objection {
             self.obstacle
                 .get_or_insert(AdviceObstacle::Unsafe { with, objection });

@@ -53,7 +53,7 @@ pub(super) fn exists(risk: &DrillRisk, all: &[DrillAdvice]) -> bool {
         (Some(remedy), _) => !remedy.is_trade_off,
         (None, Some(AdviceObstacle::Unsafe { .. })) => false,
         // The fix is left for the next report.
-        (None, Some(AdviceObstacle::NoRoom { .. })) => true,
+        (None, Some(AdviceObstacle::NoRoom { .. } | AdviceObstacle::OverBudget)) => true,
         (None, _) => has_untested_fix || advice.general_remedy.is_some(),
     };
 
@@ -149,7 +149,9 @@ fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> Option<St
         Some(obstacle @ AdviceObstacle::Unsafe { .. }) => {
             return Some(format!("No safe fix was found. {}", obstacle.describe()));
         }
-        Some(obstacle @ AdviceObstacle::NoRoom { .. }) => return Some(obstacle.describe()),
+        Some(obstacle @ (AdviceObstacle::NoRoom { .. } | AdviceObstacle::OverBudget)) => {
+            return Some(obstacle.describe());
+        }
         Some(
             AdviceObstacle::NoFirmAnswer | AdviceObstacle::NoModel | AdviceObstacle::NotReproduced,
         )
@@ -191,7 +193,7 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
         SharedHost => "spread the processes over three hosts, in different zones",
         Restart { source, .. } if *source == RestartSource::NoVolume => {
             "give each server a persistent volume, and keep an AOF on it. That restarts the server \
-             empty, so follow \"Move the data to volumes\" in docs/procedures.md"
+             empty, so follow \"Move the data to volumes\" in operators/procedures.md"
         }
         Restart { .. }
         | StalePrimary

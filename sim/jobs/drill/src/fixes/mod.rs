@@ -62,6 +62,7 @@ enum AdviceObstacle {
     NoModel,
     /// The harm did not recur with the earlier changes, although none acts on its cause.
     NotReproduced,
+    OverBudget,
     NoRoom {
         with: String,
     },

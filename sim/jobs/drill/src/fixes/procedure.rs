@@ -107,7 +107,7 @@ impl ChangeProcedure {
 fn running_plan(runs: &AdviceRuns<'_>, drill: FailoverKind, count: usize) -> Option<Arc<Plan>> {
     let mut live = runs.earlier[..count].to_vec();
     live.retain(|change| !change.remedy.has(Property::NeedsRestart));
-    Some(runs.trial_with_only(drill, Vec::new(), &live)?.plan)
+    Some(runs.trial(drill, Vec::new(), &live)?.plan)
 }
 
 fn improves(before: &FailoverFigures, after: &FailoverFigures) -> bool {

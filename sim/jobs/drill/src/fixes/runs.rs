@@ -1,11 +1,13 @@
 //! Builds and runs changed drills, each scenario and seed only once.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use rebound_advice::change::{Change, ChangeId};
 use rebound_advice::rule::HarmKind;
 use rebound_batch::Error;
+use rebound_batch::memo::Memo;
 use rebound_batch::trials::{measure, measure_unexplained};
 use rebound_import::changes::variations_of;
 use rebound_import::drill::approximate;
@@ -17,7 +19,15 @@ use rebound_trial::measure::{MeasuredTrial, Trial};
 
 use crate::outcome::DrillOutcome;
 use crate::rehearsal::{Rehearsal, thin_out};
-use crate::sample::DrillSample;
+use crate::sample::{DrillSample, events_of};
+
+/// The budget of a search, in multiples of the table's events. With its explanations and worse
+/// cases, a large table takes seven times those. The last comparison of all drills is not limited.
+const BUDGET_FACTOR: u64 = 10;
+/// The least budget, which is over twice what six servers need.
+const MIN_BUDGET: u64 = 30_000_000;
+/// Building a drill takes as long as this many events for each node.
+const BUILD_EVENTS: u64 = 3_000;
 
 /// One run of a drill under a light load on the model.
 #[derive(Clone)]
@@ -63,11 +73,14 @@ impl ScenarioKey {
 /// The trial of each position of a drill.
 type PositionTrials = Vec<(usize, Trial)>;
 
-/// The runs of a search. Each has the `earlier` changes, and then those that the caller passes.
+/// The runs of a search. Unless it says otherwise, a method puts `earlier` before the given changes.
 pub(crate) struct AdviceRuns<'a> {
     pub rehearsal: &'a Rehearsal<'a>,
     /// The recommended changes, in the order of their numbers.
     pub earlier: Vec<Change>,
+    /// The events after which no further change is tried.
+    budget: u64,
+    spent: AtomicU64,
     /// The unchanged drills, by the hashes of their positions.
     table: BTreeMap<Vec<u128>, &'a DrillOutcome>,
     light_trials: Memo<ScenarioKey, Option<Trial>>,
@@ -89,16 +102,27 @@ impl<'a> AdviceRuns<'a> {
             }
         }
 
+        let table_events: u64 = rows.iter().map(|row| row.sample.events).sum();
         AdviceRuns {
             rehearsal,
             earlier: Vec::new(),
+            budget: table_events.saturating_mul(BUDGET_FACTOR).max(MIN_BUDGET),
+            spent: AtomicU64::new(0),
             table,
-            light_trials: Memo::new(),
-            positions: Memo::new(),
-            answers: Memo::new(),
-            samples: Memo::new(),
-            rows: Memo::new(),
+            light_trials: Memo::default(),
+            positions: Memo::default(),
+            answers: Memo::default(),
+            samples: Memo::default(),
+            rows: Memo::default(),
         }
+    }
+
+    pub(crate) fn is_over_budget(&self) -> bool {
+        self.spent.load(Ordering::Relaxed) > self.budget
+    }
+
+    fn spend(&self, events: u64) {
+        self.spent.fetch_add(events, Ordering::Relaxed);
     }
 
     pub(crate) fn after_earlier(&self, changes: &[Change]) -> Vec<Change> {
@@ -111,40 +135,31 @@ impl<'a> AdviceRuns<'a> {
         self.rehearsal.warns_about(drill, &variations)
     }
 
-    /// Returns the changed drill, if it fits.
-    pub(crate) fn trial(
-        &self,
-        drill: FailoverKind,
-        variations: Vec<Variation>,
-        changes: &[Change],
-    ) -> Option<Trial> {
-        self.trial_with_only(drill, variations, &self.after_earlier(changes))
-    }
-
     /// Returns the drill with exactly these changes, if it fits.
-    pub(crate) fn trial_with_only(
+    pub(crate) fn trial(
         &self,
         drill: FailoverKind,
         mut variations: Vec<Variation>,
         all: &[Change],
     ) -> Option<Trial> {
         variations.extend(variations_of(all));
-        edit(drill, self.rehearsal.vary(drill, &variations)?, all)
+        self.edit(drill, self.rehearsal.vary(drill, &variations)?, all)
     }
 
     /// Returns the changed drill under a light load, if the model can run it.
     pub(crate) fn light_trial(&self, case: &ScreeningCase, changes: &[Change]) -> Option<Trial> {
         let extreme = case.extreme.as_ref().map(|(_, extreme)| extreme);
+        let all = self.after_earlier(changes);
         let key = ScenarioKey {
             position: Some(case.position),
             extreme: extreme.map(Variation::to_string),
-            ..ScenarioKey::new(case.drill, &self.after_earlier(changes))
+            ..ScenarioKey::new(case.drill, &all)
         };
 
         self.light_trials.get(key, || {
             let mut variations = vec![Variation::Position(case.position)];
             variations.extend(extreme.cloned());
-            let light = approximate(&self.trial(case.drill, variations, changes)?)?;
+            let light = approximate(&self.trial(case.drill, variations, &all)?)?;
             Some(thin_out(case.drill, light))
         })
     }
@@ -156,7 +171,8 @@ impl<'a> AdviceRuns<'a> {
         seed_offset: u64,
     ) -> Result<Option<FailoverFigures>, Error> {
         self.answers.get((trial.plan.hash, seed_offset), || {
-            self.rehearsal.answer(trial, seed_offset)
+            let visit = |measured: &_| self.spend(events_of(trial, measured));
+            self.rehearsal.answer(trial, seed_offset, visit)
         })
     }
 
@@ -188,7 +204,7 @@ impl<'a> AdviceRuns<'a> {
                 if trial.obstacle().is_some() {
                     return None;
                 }
-                positions.push((position, edit(drill, trial, all)?));
+                positions.push((position, self.edit(drill, trial, all)?));
             }
             (!positions.is_empty()).then_some(positions)
         })
@@ -218,7 +234,10 @@ impl<'a> AdviceRuns<'a> {
             let mut is_complete = true;
             let note = |measured: MeasuredTrial| is_complete &= measured.runs[0].is_complete();
             match DrillSample::take(drill, &positions, settings, measure_unexplained, note) {
-                Ok(sample) => Ok(is_complete.then_some(sample)),
+                Ok(sample) => {
+                    self.spend(sample.events);
+                    Ok(is_complete.then_some(sample))
+                }
                 // A real server may refuse a setting.
                 Err(Error::Input(_) | Error::Process(_)) => Ok(None),
                 Err(error) => Err(error),
@@ -247,53 +266,36 @@ impl<'a> AdviceRuns<'a> {
         let (_, trial) = &positions[index % positions.len()];
         let row = self.rows.get((key, index), || {
             let explained = vec![measure(trial, sample.runs[index].seed)?];
+            self.spend(3 * events_of(trial, &explained[0]));
             let settings = &self.rehearsal.settings;
             Ok(DrillOutcome::of_sample(drill, sample, explained, settings))
         });
         row.map(Some)
     }
+
+    fn edit(&self, drill: FailoverKind, mut trial: Trial, changes: &[Change]) -> Option<Trial> {
+        self.spend(BUILD_EVENTS * trial.plan.nodes.len() as u64);
+
+        // With unknowns, no run can show that nothing is lost. The advice takes them for harmless, and
+        // says so.
+        if trial.plan.describe_unknowns(trial.version).is_some() {
+            let mut scenario = ScenarioDraft::of(&trial.plan);
+            scenario.document_mut().as_object_mut()?.remove("unknowns");
+            trial.plan = Arc::new(scenario.validate(&trial.plan.path).ok()?);
+        }
+
+        // The variations have made the other edits.
+        for change in changes {
+            // Nobody follows a procedure in an accident.
+            if drill.properties().follows_runbook || !change.remedy.is_procedure() {
+                let patch = change.remedy.patch(&trial.plan);
+                trial.plan = Arc::new(patch.apply_to_file(&trial.plan)?);
+            }
+        }
+        Some(trial)
+    }
 }
 
 fn hashes(positions: &[(usize, Trial)]) -> Vec<u128> {
     positions.iter().map(|(_, trial)| trial.plan.hash).collect()
-}
-
-/// Values that several threads compute on demand.
-struct Memo<K, V>(Mutex<BTreeMap<K, V>>);
-
-impl<K: Ord, V: Clone> Memo<K, V> {
-    fn new() -> Self {
-        Memo(Mutex::default())
-    }
-
-    fn get(&self, key: K, compute: impl FnOnce() -> V) -> V {
-        let entries = || self.0.lock().expect("no computation holds the lock");
-        if let Some(known) = entries().get(&key) {
-            return known.clone();
-        }
-
-        let value = compute();
-        entries().insert(key, value.clone());
-        value
-    }
-}
-
-fn edit(drill: FailoverKind, mut trial: Trial, changes: &[Change]) -> Option<Trial> {
-    // With unknowns, no run can show that nothing is lost. The advice takes them for harmless, and
-    // says so.
-    if trial.plan.describe_unknowns(trial.version).is_some() {
-        let mut scenario = ScenarioDraft::of(&trial.plan);
-        scenario.document_mut().as_object_mut()?.remove("unknowns");
-        trial.plan = Arc::new(scenario.validate(&trial.plan.path).ok()?);
-    }
-
-    // The variations have made the other edits.
-    for change in changes {
-        // Nobody follows a procedure in an accident.
-        if drill.properties().follows_runbook || !change.remedy.is_procedure() {
-            let patch = change.remedy.patch(&trial.plan);
-            trial.plan = Arc::new(patch.apply_to_file(&trial.plan)?);
-        }
-    }
-    Some(trial)
 }

@@ -10,6 +10,7 @@ use rebound_batch::pool::{Pool, ResultOrder};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 
+use super::AdviceTarget;
 use super::change::{any_has, figures};
 use super::runs::{AdviceRuns, ScreeningCase};
 use crate::sensitivity::MAX_NODES;
@@ -18,6 +19,9 @@ use rebound_advice::change::Change;
 
 /// A change shifts all timing, so a result is worse only if this many unchanged runs all beat it.
 const BASELINE_SEEDS: u64 = 3;
+
+/// The cases that run together. They count against the budget, so the threads must not decide that.
+const BATCH: usize = 8;
 
 /// The drills that assumptions affect the most. In the first, a restart races with the failover.
 const REVEALING_DRILLS: [FailoverKind; 3] = [
@@ -105,7 +109,7 @@ impl SafetyFindings {
 
 pub(crate) struct SafetyCheck {
     /// Each drill in each of its positions.
-    pub as_assumed: Vec<ScreeningCase>,
+    as_assumed: Vec<ScreeningCase>,
     /// Each drill at each extreme, the most revealing drills first.
     at_extremes: Vec<ScreeningCase>,
 }
@@ -158,11 +162,7 @@ impl SafetyCheck {
 
     /// Returns each extreme in the most revealing drill that `changes` alter, or in three drills if
     /// they set a threshold. All drills would take several times as long as the table.
-    pub(crate) fn extremes_for(
-        &self,
-        runs: &AdviceRuns<'_>,
-        changes: &[Change],
-    ) -> Vec<ScreeningCase> {
+    fn extremes_for(&self, runs: &AdviceRuns<'_>, changes: &[Change]) -> Vec<ScreeningCase> {
         let hash = |case, changes| runs.light_trial(case, changes).map(|trial| trial.plan.hash);
         let altered = self
             .as_assumed
@@ -192,30 +192,27 @@ impl SafetyCheck {
         cases
     }
 
-    /// Adds the results of `cases` to `findings`, up to the first objection.
-    pub(crate) fn run(
+    /// Checks `changes` against `target` in all cases, up to the first objection.
+    pub(super) fn run(
         &self,
         runs: &AdviceRuns<'_>,
-        cases: &[ScreeningCase],
+        target: AdviceTarget<'_>,
         changes: &[Change],
-        findings: &mut SafetyFindings,
-    ) -> Result<(), Error> {
-        if findings.objection.is_some() {
-            return Ok(());
-        }
+    ) -> Result<SafetyFindings, Error> {
+        let cases = [self.as_assumed.clone(), self.extremes_for(runs, changes)].concat();
+        let pool = Pool::new(runs.rehearsal.settings.threads, ResultOrder::OfJobs);
 
-        let threads = runs.rehearsal.settings.threads;
-        let pool = Pool::new(threads, ResultOrder::OfJobs);
-        for batch in cases.chunks(threads) {
+        let mut findings = SafetyFindings::new(target.kind, target.harm);
+        for batch in cases.chunks(BATCH) {
             let results = pool.map(batch, |case| check(runs, case, changes))?;
             for (case, result) in batch.iter().zip(results) {
                 findings.add(case, result, changes);
                 if findings.objection.is_some() {
-                    return Ok(());
+                    return Ok(findings);
                 }
             }
         }
-        Ok(())
+        Ok(findings)
     }
 }
 

@@ -129,6 +129,8 @@ impl<'a> RemedySearch<'a> {
         };
         if effect >= goal {
             advice.obstacle = Some(AdviceObstacle::NotReproduced);
+        } else if self.runs.is_over_budget() {
+            advice.obstacle = Some(AdviceObstacle::OverBudget);
         } else if stage != SearchStage::Credit
             && let Some(row) = &self.runs.diagnose(drill, target.kind)?
         {
@@ -195,8 +197,9 @@ impl<'a> RemedySearch<'a> {
         stage: SearchStage,
         advice: &mut DrillAdvice,
     ) -> Result<Option<DrillRemedy>, Error> {
-        let drill = self.runs.trial(target.row.failover, Vec::new(), &[]);
-        let Some((drill, screening)) = drill.zip(HarmScreening::new(&self.runs, target)?) else {
+        let runs = &self.runs;
+        let drill = runs.trial(target.row.failover, Vec::new(), &runs.earlier);
+        let Some((drill, screening)) = drill.zip(HarmScreening::new(runs, target)?) else {
             advice.obstacle = Some(AdviceObstacle::NoModel);
             return Ok(None);
         };
@@ -220,7 +223,7 @@ impl<'a> RemedySearch<'a> {
             admitted,
             has_deferred,
             room: self.room(stage),
-            runs: &self.runs,
+            runs,
             safety: &self.safety,
             checked: Vec::new(),
             screening,
@@ -403,7 +406,7 @@ impl<'a> RemedySearch<'a> {
         }
 
         // The steps start from the deployment that the earlier changes leave.
-        let current = self.runs.trial(drill, Vec::new(), &[]);
+        let current = self.runs.trial(drill, Vec::new(), &self.runs.earlier);
         let current = current.as_ref().map_or(plan, |trial| &trial.plan);
         RecommendedChange {
             number: self.runs.earlier.len() + 1,

@@ -30,6 +30,10 @@ impl AdviceObstacle {
             Self::NotReproduced => {
                 "It did not recur after the earlier changes, which may be luck.".to_owned()
             }
+            Self::OverBudget => {
+                "The search for fixes has used its budget. Try this drill alone, with --drill."
+                    .to_owned()
+            }
             Self::NoRoom { with } => {
                 format!("Make the other changes first, and run the drills again to check {with}.")
             }

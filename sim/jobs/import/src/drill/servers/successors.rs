@@ -106,15 +106,15 @@ impl DrillServers {
         let (other, _) = *reference;
         let mut unfit = Vec::new();
         for &(name, server) in group {
+            let Some(difference) = compare(setting, (name, server), *reference) else {
+                continue;
+            };
             if name == other || !(harms_replica || self.may_promote(server)) {
                 continue;
             }
-            match compare(setting, (name, server), *reference) {
-                Some(SettingDifference::Unfit(evidence)) => unfit.push((name, evidence)),
-                Some(SettingDifference::Unknown) => {
-                    note_unknown(setting.name, [other, name], notes)
-                }
-                None => {}
+            match difference {
+                SettingDifference::Unfit(evidence) => unfit.push((name, evidence)),
+                SettingDifference::Unknown => note_unknown(setting.name, [other, name], notes),
             }
         }
 
