@@ -97,7 +97,7 @@ impl RunArguments {
         let (plan, version) = target.load(&self.scenario)?;
         let mut case = RunSpec::new(plan, version, seed.unwrap_or(RunArguments::DEFAULT_SEED));
         if let Some(path) = &self.schedule {
-            case.schedule = Some(read_schedule(path, &case)?);
+            case.schedule = Some(read_schedule(path, &case)?.into());
         }
         let mut programs = self.programs.clone();
         programs.kept_files = self.keep_files.as_ref().map(|parent| {

@@ -44,6 +44,45 @@ fn the_steps_of_a_long_timeline_are_found_in_few_runs() {
 }
 
 #[test]
+fn the_cause_of_a_long_timeline_takes_its_needless_steps_in_groups() {
+    let lab = Lab::empty();
+    lab.write("long.json", &bounce(40).to_string());
+
+    let text = lab.run(&["cause", "long.json", "-j", "1"]).stdout;
+    let removed: Vec<&str> = text
+        .split_whitespace()
+        .filter(|word| word.starts_with("without=timeline"))
+        .collect();
+    assert_eq!(removed[0], "without=timeline.40", "{text}");
+    assert!(removed.len() <= 2, "{text}");
+
+    let (_, report) = lab.json(&["cause", "long.json", "-j", "3"]);
+    assert_eq!(report["steps"].as_array().unwrap().len(), 122);
+    let command = report["needless_step"]["command"].as_str().unwrap();
+    assert_eq!(command.matches("without=").count(), 6, "{command}");
+    assert_eq!(lab.shell(&format!("{command} --no-advice")).code, 1);
+}
+
+#[test]
+fn seeds_that_share_their_further_runs_store_what_each_would_alone() {
+    let lab = Lab::empty();
+    let mut scenario = bounce(0);
+    scenario["clients"][0]["workload"]["pace"] = json!({"closed": {"think": "50ms"}});
+    lab.write("s.json", &scenario.to_string());
+    let keep = |options: &str| {
+        let kept = lab.shell(&format!("rebound check --keep {options}"));
+        assert_eq!(kept.code, 0, "{}{}", kept.stdout, kept.stderr);
+        lab.read("scenarios/regressions.json")
+    };
+
+    keep("s.json --seed 1");
+    keep("s.json --seed 2");
+    let alone = keep("s.json --seed 2 --set latency=5ms");
+    assert_eq!(alone.matches("further_runs").count(), 3);
+    assert_eq!(keep("-j 3"), alone);
+}
+
+#[test]
 fn a_trial_without_steps_is_the_run_of_its_command() {
     let text = "
 name: rollout
@@ -107,4 +146,28 @@ phases: {faults_until: 2s, load_until: 12s}
     let (_, report) = lab.json(&["sweep", "large.yaml", "--seeds", "1..3"]);
     let outcome = report["fix"]["outcome"].as_str().unwrap();
     assert!(outcome.contains("would exceed their budget"), "{outcome}");
+}
+
+#[test]
+#[ignore = "large: a search for fixes uses its whole budget"]
+fn the_search_for_the_fixes_of_a_large_cluster_ends_at_its_budget() {
+    const SHARDS: u32 = 30;
+    let mut nodes = String::new();
+    for shard in 0..SHARDS {
+        let [primary, replica] = [1, 2].map(|role| format!("{role}{shard:039}"));
+        let [first, end] = [shard, shard + 1].map(|shard| 16_384 * shard / SHARDS);
+        let link = format!("0 0 {} connected", shard + 1);
+        let last = end - 1;
+        nodes += &format!("{primary} 10.0.1.{shard}:6379@16379 master - {link} {first}-{last}\n");
+        nodes += &format!("{replica} 10.0.2.{shard}:6379@16379 slave {primary} {link}\n");
+    }
+    let lab = Lab::empty();
+    lab.write("nodes.conf", &nodes.replacen("master", "myself,master", 1));
+
+    let drills = "quick-restart,split-brain,crash,all-pods-restart,lost-majority";
+    let ended = lab.run(&["drill", "nodes.conf", "--seeds", "1", "--drill", drills]);
+
+    let text = ended.stdout;
+    assert!(text.contains("Fix: `appendonly yes`"), "{text}");
+    assert!(text.contains("The search for fixes has used its"), "{text}");
 }

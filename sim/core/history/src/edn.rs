@@ -86,13 +86,13 @@ impl<'a> EdnReader<'a> {
     fn skip_ignored(&mut self, depth: usize) -> Result<bool, ParseError> {
         let rest = self.rest().trim_start_matches(is_blank);
         self.advance(self.rest().len() - rest.len());
-        if rest.starts_with(';') {
-            self.advance(rest.find('\n').unwrap_or(rest.len()));
-        } else if rest.starts_with("#_") {
-            self.advance(2);
-            self.read_value(depth + 1)?;
-        } else {
-            return Ok(false);
+        match rest.as_bytes() {
+            [b';', ..] => self.advance(rest.find('\n').unwrap_or(rest.len())),
+            [b'#', b'_', ..] => {
+                self.advance(2);
+                self.read_value(depth + 1)?;
+            }
+            _ => return Ok(false),
         }
         Ok(true)
     }
@@ -114,8 +114,8 @@ impl<'a> EdnReader<'a> {
             [found @ (b']' | b')' | b'}'), ..] => {
                 Err(self.error(format!("unmatched `{}`", char::from(*found))))
             }
-            [b'[', ..] => self.read_items("[", ']', depth).map(Edn::Vector),
-            [b'(', ..] => self.read_items("(", ')', depth).map(Edn::Vector),
+            [b'[', ..] => self.read_items("[", b']', depth).map(Edn::Vector),
+            [b'(', ..] => self.read_items("(", b')', depth).map(Edn::Vector),
             [b'{', ..] => self.read_map(depth),
             [b'#', b'{', ..] => self.set(depth),
             [b'"', ..] => self.read_string(),
@@ -134,14 +134,14 @@ impl<'a> EdnReader<'a> {
     fn read_items(
         &mut self,
         open: &str,
-        close: char,
+        close: u8,
         depth: usize,
     ) -> Result<Vec<Edn<'static>>, ParseError> {
         self.advance(open.len());
         let mut items = Vec::new();
         loop {
             while self.skip_ignored(depth)? {}
-            if self.rest().starts_with(close) {
+            if self.text.as_bytes().get(self.at) == Some(&close) {
                 self.advance(1);
                 items.shrink_to_fit();
                 return Ok(items);
@@ -151,7 +151,7 @@ impl<'a> EdnReader<'a> {
     }
 
     fn read_map(&mut self, depth: usize) -> Result<Edn<'static>, ParseError> {
-        let mut items = self.read_items("{", '}', depth)?.into_iter();
+        let mut items = self.read_items("{", b'}', depth)?.into_iter();
         let mut map = BTreeMap::new();
         while let Some(key) = items.next() {
             let Some(value) = items.next() else {
@@ -165,7 +165,7 @@ impl<'a> EdnReader<'a> {
     }
 
     fn set(&mut self, depth: usize) -> Result<Edn<'static>, ParseError> {
-        let items = self.read_items("#{", '}', depth)?;
+        let items = self.read_items("#{", b'}', depth)?;
         let count = items.len();
         let set = BTreeSet::from_iter(items);
         if set.len() < count {
@@ -206,7 +206,8 @@ impl<'a> EdnReader<'a> {
         // A delimiter can itself be a character, as in `\]`.
         let start = if rest.starts_with('\\') { 2 } else { 1 };
         let mut chars = rest.char_indices().skip(start);
-        let end = chars.find(|(_, char)| is_blank(*char) || "()[]{}\";".contains(*char));
+        let is_delimiter = |char| matches!(char, '(' | ')' | '[' | ']' | '{' | '}' | '"' | ';');
+        let end = chars.find(|(_, char)| is_delimiter(*char) || is_blank(*char));
         let token = &rest[..end.map_or(rest.len(), |(end, _)| end)];
         let value = convert(token)
             .ok_or_else(|| self.error(format!("`{}` is not valid EDN", truncate(token))))?;

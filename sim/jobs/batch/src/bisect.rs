@@ -412,13 +412,8 @@ impl Bisection<'_> {
         let restarts = options.plan.restart_changes();
         let of_restarts =
             restarts.filter_map(|(_, changes)| Some(changes.version.as_ref()?.version));
-        let mut versions = vec![options.version];
-        for version in of_nodes.chain(of_restarts) {
-            if versions.iter().all(|known| known.name != version.name) {
-                versions.push(version);
-            }
-        }
-        let start = versions.into_iter().find(has_finding);
+        let versions = itertools::chain!([options.version], of_nodes, of_restarts);
+        let start = versions.unique_by(|version| version.name).find(has_finding);
 
         let check = options
             .check

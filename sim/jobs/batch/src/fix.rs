@@ -41,7 +41,7 @@ pub fn find(
 
 pub(crate) struct RerunExecutor<'a> {
     /// The recorded choices of the run that needs a fix.
-    pub schedule: Option<&'a RecordedRandomChoices>,
+    pub schedule: Option<&'a Arc<RecordedRandomChoices>>,
     /// True if the runs belong to a comparison, which turns `stale-read` on.
     pub flags_stale_reads: bool,
 }

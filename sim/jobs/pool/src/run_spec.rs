@@ -37,7 +37,7 @@ pub struct RunSpec {
     /// The seed.
     pub seed: u64,
     /// Recorded choices to follow instead of the seed.
-    pub schedule: Option<RecordedRandomChoices>,
+    pub schedule: Option<Arc<RecordedRandomChoices>>,
 }
 
 impl RunSpec {

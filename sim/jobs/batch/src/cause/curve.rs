@@ -1,12 +1,13 @@
 //! Measures how often a failure recurs when its run is continued from a given instant with fresh
 //! random choices, as a curve over that instant.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{CompactSort, RecordedChoice, Time};
+use rebound_sim::trace::NoTrace;
 
 use super::report::{ReproductionRatePoint, differ_significantly};
-use super::variations::{RootCauseExperiment, RootCauseRerunner};
+use super::variations::RootCauseRerunner;
 use crate::error::Error;
 
 /// The event budget for all continuations: about three seconds on two cores.
@@ -64,10 +65,9 @@ impl ReproductionCurve {
         };
 
         // The rate among unrelated seeds is the level that the curve starts from.
-        let others = (1..=curve.futures)
-            .map(|n| RootCauseExperiment::Seed(variations.case.seed.wrapping_add(n)));
-        let others = variations.try_all(others.collect())?;
-        curve.seeds = others.into_iter().filter(|alike| *alike).count() as u64;
+        curve.seeds = variations.count_alike(1..curve.futures + 1, |runner, distance| {
+            runner.run(variations.case.seed.wrapping_add(distance), &mut NoTrace)
+        })?;
 
         // Sample evenly first, then refine the steepest jumps while the budget lasts.
         let last = curve.times.len() - 1;
@@ -75,8 +75,9 @@ impl ReproductionCurve {
             let at = Time(found_at.nanos() / EVEN_POINTS as u64 * part as u64);
             curve.times.partition_point(|time| *time < at).min(last)
         });
-        let evenly: Vec<usize> = evenly.chain([last]).collect();
-        curve.sample_at(variations, &evenly)?;
+        for index in evenly.chain([last]).collect::<BTreeSet<_>>() {
+            curve.sample_at(variations, index)?;
+        }
 
         let affordable_points = EVENT_BUDGET / (events.max(1) * curve.futures);
         let points = MAX_POINTS
@@ -86,28 +87,17 @@ impl ReproductionCurve {
             let Some(between) = curve.steepest_jump_midpoint() else {
                 break;
             };
-            curve.sample_at(variations, &[between])?;
+            curve.sample_at(variations, between)?;
         }
         Ok(curve)
     }
 
-    fn sample_at(
-        &mut self,
-        variations: &RootCauseRerunner,
-        indices: &[usize],
-    ) -> Result<(), Error> {
-        let mut indices: Vec<usize> = indices.to_vec();
-        indices.sort_unstable();
-        indices.dedup();
-        let futures = indices.iter().flat_map(|index| {
-            let at = self.times[*index];
-            (0..self.futures).map(move |number| RootCauseExperiment::Continuation(at, number))
-        });
-        let shown = variations.try_all(futures.collect())?;
-        for (index, shown) in indices.iter().zip(shown.chunks(self.futures as usize)) {
-            let alike = shown.iter().filter(|alike| **alike).count() as u64;
-            self.reproduction_counts.insert(*index, alike);
-        }
+    fn sample_at(&mut self, variations: &RootCauseRerunner, index: usize) -> Result<(), Error> {
+        let at = self.times[index];
+        let alike = variations.count_alike(0..self.futures, |runner, number| {
+            runner.run_reseeded(variations.case.seed, (at, number), &mut NoTrace)
+        })?;
+        self.reproduction_counts.insert(index, alike);
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! Root-cause analysis: the timeline steps, lost packets and random choices that a finding depends
 //! on.
 //!
-//! Each step is removed and some choices are reset to their defaults, one at a time, to see whether
+//! Each step is removed, and some choices are reset to their defaults, in order to see whether
 //! the finding survives. Lost packets are removed in groups, to see which of them decide the extent
 //! of the harm. A program that starts its own servers has neither, so `delay_search` examines its
 //! machine's schedule instead. Each of these results has the command that repeats it.
@@ -46,6 +46,8 @@ use variations::RootCauseRerunner;
 
 /// The maximum number of choices to ablate in one interval.
 const MAX_ABLATIONS: usize = 12;
+/// The number of story lines before the end of an interval that its report has.
+const STORY_LINES: usize = 3;
 
 /// The options of [`cause`].
 #[derive(Clone, Debug)]
@@ -124,9 +126,11 @@ pub fn cause(
         test_choices(&variations, finding, &decided, report.losses.as_ref())?;
 
     report.needed_rule = variations.needed_rule()?;
-    report.steps = steps.iter().map(summarize_step).collect();
     for step in steps {
-        if step.without == Recurrence::Same {
+        let survives = step.without == Recurrence::Same;
+        let words = step.words.clone();
+        report.steps.push(TimelineStepAblation { words, survives });
+        if survives {
             report.needless_step.get_or_insert(step);
         } else {
             report.needed_steps.push(step);
@@ -199,13 +203,14 @@ fn analyse_jump(
 ) -> Result<RootCauseInterval, Error> {
     let choices = &jump.choices[..jump.choices.len().min(MAX_ABLATIONS)];
     let recurrences = variations.reset_each(choices)?;
+    let end = story.partition_point(|line| line.at_ns < jump.until.nanos());
     Ok(RootCauseInterval {
         from_ns: jump.from.nanos(),
         until_ns: jump.until.nanos(),
         before: jump.before,
         after: jump.after,
         choices: summarize_choices(choices, &recurrences),
-        story: last_lines(story, jump.until),
+        story: story[end.saturating_sub(STORY_LINES)..end].to_vec(),
     })
 }
 
@@ -226,15 +231,7 @@ fn summarize_choices(
     tried.collect()
 }
 
-fn summarize_step(step: &NeededEvent) -> TimelineStepAblation {
-    TimelineStepAblation {
-        words: step.words.clone(),
-        survives: step.without == Recurrence::Same,
-    }
-}
-
-/// Removes each timeline step and each randomly scheduled fault, one at a time. The result omits
-/// one without which the scenario cannot run.
+/// Removes each timeline step and each random fault, unless the scenario cannot run without it.
 fn ablate_steps(
     variations: &RootCauseRerunner,
     report: &RunReport,
@@ -244,14 +241,14 @@ fn ablate_steps(
 ) -> Result<Vec<NeededEvent>, Error> {
     let case = variations.case;
     let mut events = Vec::new();
-    for removal in remove_each_step(case, report, finding, variations.threads)? {
+    for (index, removal) in remove_each_step(case, report, finding, variations.threads)? {
         // An index beyond the list gives null.
         let timeline = &case.plan.written["timeline"];
-        let previous = &timeline[removal.index.wrapping_sub(1)];
+        let previous = &timeline[index.wrapping_sub(1)];
         events.push(NeededEvent {
-            at_ns: times.0.get(&removal.index).map(|at| at.nanos()),
-            words: describe_step(&timeline[removal.index], previous),
-            without: removal.without,
+            at_ns: times.0.get(&index).map(|at| at.nanos()),
+            words: describe_step(&timeline[index], previous),
+            without: removal.fate.recurrence,
             command: variations.with_schedule(removal.command),
         });
     }
@@ -287,11 +284,4 @@ fn run_recorded(
     };
     let decided = given.choices.iter().map(decided).collect();
     Ok((case.run(step_times)?, decided))
-}
-
-/// Returns the last story lines before `until`.
-fn last_lines(story: &[StoryLine], until: Time) -> Vec<StoryLine> {
-    const LINES: usize = 3;
-    let before = story.partition_point(|line| line.at_ns < until.nanos());
-    story[before.saturating_sub(LINES)..before].to_vec()
 }

@@ -256,7 +256,7 @@ pub struct RandomChoiceAblation {
 pub struct TimelineStepAblation {
     /// A description of the step.
     pub words: String,
-    /// True if the finding remains without the step.
+    /// True if the finding remains without the step. Of over 24 steps, several are removed at once.
     pub survives: bool,
 }
 

@@ -1,12 +1,10 @@
 //! Reruns a failing run with one change at a time, to test whether the failure still occurs.
 
-use std::ops::ControlFlow;
-use std::sync::Arc;
+use std::ops::Range;
 
-use rebound_engine::{RecordedChoice, Time};
-use rebound_sim::results::{FindingIdentity, Recurrence};
+use rebound_engine::RecordedChoice;
+use rebound_sim::results::{FindingIdentity, Recurrence, RunReport};
 use rebound_sim::scenario::shell_path;
-use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 use rebound_trial::paired::EvidenceGap;
 
@@ -15,15 +13,6 @@ use crate::counterfactual::{Counterfactual, RerunFate};
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
-
-/// Other random choices for the run.
-#[derive(Clone, Debug)]
-pub(super) enum RootCauseExperiment {
-    /// Another seed.
-    Seed(u64),
-    /// The random continuation with this number, from this instant.
-    Continuation(Time, u64),
-}
 
 /// The run to vary.
 pub(super) struct RootCauseRerunner<'a> {
@@ -43,25 +32,18 @@ impl RootCauseRerunner<'_> {
         self.case.given_choices().is_some()
     }
 
-    /// Runs each variation and returns whether it reproduces the finding.
-    pub(super) fn try_all(&self, variations: Vec<RootCauseExperiment>) -> Result<Vec<bool>, Error> {
-        let runner = || ScenarioRunner::new(Arc::clone(&self.case.plan), self.case.version);
-        let reproduces = |runner: &mut ScenarioRunner, variation| {
-            let report = match variation {
-                RootCauseExperiment::Seed(seed) => runner.run(seed, &mut NoTrace),
-                RootCauseExperiment::Continuation(at, number) => {
-                    runner.run_reseeded(self.case.seed, (at, number), &mut NoTrace)
-                }
-            };
-            Ok(self.wanted.find(&report).is_some())
-        };
+    /// Returns how many of the `numbers` give a `run` that reproduces the finding.
+    pub(super) fn count_alike(
+        &self,
+        numbers: Range<u64>,
+        run: impl Fn(&mut ScenarioRunner, u64) -> RunReport + Sync,
+    ) -> Result<u64, Error> {
         let pool = Pool::new(self.threads, ResultOrder::OfJobs);
-        pool.results_observed(
-            variations,
-            runner,
-            reproduces,
-            |_| ControlFlow::Continue(()),
-        )
+        let reports = pool.map(numbers, |number| {
+            self.case.with_runner(|runner| run(runner, number))
+        })?;
+        let alike = reports.iter().filter_map(|report| self.wanted.find(report));
+        Ok(alike.count() as u64)
     }
 
     /// Returns the fate of the finding in each run, or `None` for one that ends without a report.

@@ -73,7 +73,7 @@ impl TrialRunner<'_> {
 
     pub(super) fn run_choices(&mut self, choices: Schedule) -> Result<DelayTrial, SearchEnd> {
         self.run(&RunSpec {
-            schedule: Some(RecordedRandomChoices::of(self.original, choices)),
+            schedule: Some(RecordedRandomChoices::of(self.original, choices).into()),
             ..self.case.clone()
         })
     }

@@ -7,11 +7,10 @@ use rebound_engine::Time;
 use rebound_sim::results::{Finding, FindingIdentity, Recurrence, RunReport};
 use rebound_sim::scenario::ActionTarget;
 use rebound_sim::trace::{NoTrace, Record, Sink};
-use rebound_sim::valkey::NodeId;
 use rebound_trial::paired::evidence_gaps;
 
 use super::report::{NecessaryStep, RequiredSteps};
-use crate::counterfactual::Counterfactual;
+use crate::counterfactual::{Counterfactual, RerunFate};
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
@@ -75,13 +74,12 @@ impl StepSubsets<'_> {
         Ok(report.map(|report| finding.recurrence_in(report)))
     }
 
-    /// Returns a small set of steps with which the run has the finding, which is about `node`.
-    /// Returns `None` if the budget ends first.
-    fn sufficient(
-        &mut self,
-        finding: &FindingIdentity,
-        node: Option<NodeId>,
-    ) -> Result<Option<Vec<usize>>, Error> {
+    /// Returns a small set of steps with which the run has the finding's cause, or `None` if the
+    /// budget ends first.
+    fn sufficient(&mut self, finding: &Finding) -> Result<Option<Vec<usize>>, Error> {
+        let node = finding.data.as_ref().and_then(|data| data.node);
+        let finding = &FindingIdentity::of_mechanism(finding);
+
         // Steps go one after another, so that of two which are each enough, one stays. That should
         // be the one in the finding's own shard, and otherwise the earlier one.
         let plan = &self.case.plan;
@@ -166,15 +164,15 @@ impl Sink for StepTimes {
     }
 }
 
-/// The run without one timeline step.
+/// The run without a timeline step, and perhaps without its needless neighbours.
+#[derive(Clone)]
 pub(crate) struct StepRemoval {
-    pub(crate) index: usize,
     pub(crate) command: String,
-    pub(crate) without: Recurrence,
+    pub(crate) fate: RerunFate,
 }
 
-/// Removes each step from the run that gave `report`, one at a time. The result omits a step if
-/// its removal shows nothing about `finding`.
+/// Removes each step from the run that gave `report`. The steps of a long timeline go in groups,
+/// which are halved while `finding` needs them. The result omits a step whose removal shows nothing.
 ///
 /// # Errors
 /// If Rebound panics.
@@ -183,44 +181,47 @@ pub(crate) fn remove_each_step(
     report: &RunReport,
     finding: &Finding,
     threads: usize,
-) -> Result<Vec<StepRemoval>, Error> {
+) -> Result<BTreeMap<usize, StepRemoval>, Error> {
     let wanted = FindingIdentity::of(finding);
     let gaps = evidence_gaps(report);
     // Each plan is as large as the timeline, so it lives only for its own run.
-    let try_without = |index: usize| {
-        let Some(run) = Counterfactual::without_steps(case, &[index]) else {
+    let try_without = |group: &[usize]| {
+        let Some(run) = Counterfactual::without_steps(case, group) else {
             return Ok::<_, Error>(None);
         };
+        let command = run.command();
         let fate = run.fate(&wanted, &gaps)?;
-        Ok(fate.map(|fate| (index, run.command(), fate)))
+        Ok(fate.map(|fate| StepRemoval { command, fate }))
     };
-    let pool = Pool::new(threads, ResultOrder::OfJobs);
-    let fates = pool.map(0..case.plan.document.timeline.len(), try_without)?;
+
+    let all: Vec<usize> = (0..case.plan.document.timeline.len()).collect();
+    let width = all.len().div_ceil(MAX_RERUNS as usize).max(1);
+    let mut groups: Vec<&[usize]> = all.chunks(width).collect();
+    let mut removals = BTreeMap::new();
+    while !groups.is_empty() {
+        let results = Pool::new(threads, ResultOrder::OfJobs).map(groups.clone(), try_without)?;
+        for (group, removal) in std::mem::take(&mut groups).into_iter().zip(results) {
+            let recurrence = removal.as_ref().map(|removal| removal.fate.recurrence);
+            if recurrence != Some(Recurrence::Same) && group.len() > 1 {
+                groups.extend(group.chunks(group.len().div_ceil(2)));
+            } else if let Some(removal) = removal {
+                removals.extend(group.iter().map(|index| (*index, removal.clone())));
+            }
+        }
+    }
 
     // The removal of a step can stall a sequence, so that the step behind the finding never runs.
     // Such a step is needed only if the finding does not occur without that whole part either.
-    let mut sufficient = Vec::new();
-    if fates.iter().flatten().any(|(.., fate)| !fate.is_judged) {
+    if removals.values().any(|removal| !removal.fate.is_judged) {
         let mut subsets = StepSubsets {
             case,
             affordable: u64::MAX,
             reports: BTreeMap::new(),
         };
-        let node = finding.data.as_ref().and_then(|data| data.node);
-        let mechanism = FindingIdentity::of_mechanism(finding);
-        sufficient = subsets.sufficient(&mechanism, node)?.unwrap_or_default();
+        let sufficient = subsets.sufficient(finding)?.unwrap_or_default();
+        removals.retain(|index, removal| removal.fate.is_judged || sufficient.contains(index));
     }
-
-    let removals = fates
-        .into_iter()
-        .flatten()
-        .filter(|(index, _, fate)| fate.is_judged || sufficient.contains(index))
-        .map(|(index, command, fate)| StepRemoval {
-            index,
-            command,
-            without: fate.recurrence,
-        });
-    Ok(removals.collect())
+    Ok(removals)
 }
 
 /// Returns the steps of the most harmful findings, as far as the budget allows.
@@ -263,8 +264,7 @@ pub(super) fn required_steps(
         }
 
         let identity = FindingIdentity::of_mechanism(finding);
-        let node = finding.data.as_ref().and_then(|data| data.node);
-        let Some(steps) = subsets.sufficient(&identity, node)? else {
+        let Some(steps) = subsets.sufficient(finding)? else {
             break;
         };
         all.push(RequiredSteps {

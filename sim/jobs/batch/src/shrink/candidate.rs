@@ -45,8 +45,9 @@ impl ShrinkTrialResult {
 pub(super) struct ShrinkGoal {
     pub finding: FindingIdentity,
     /// Set if the finding is the original's main one. The report of a candidate must then lead with
-    /// the same finding and the same harm.
-    pub headline: Option<ShrinkHeadline>,
+    /// the same finding, and with the original's `worst_harm`.
+    pub is_main_finding: bool,
+    pub worst_harm: Option<Harm>,
     /// A program's failure that must recur too.
     pub failure: Option<FindingIdentity>,
     /// Set if the original finding depends on a step or fault. A candidate that also has the
@@ -56,12 +57,6 @@ pub(super) struct ShrinkGoal {
     pub needed_steps: Vec<NeededStep>,
     /// The plan that is being minimised. Its programs take part in every candidate.
     pub original: Arc<Plan>,
-}
-
-/// The harm with which the report of the original run begins.
-#[derive(Copy, Clone, Debug)]
-pub(super) struct ShrinkHeadline {
-    pub worst_harm: Option<Harm>,
 }
 
 impl ShrinkGoal {
@@ -79,11 +74,9 @@ impl ShrinkGoal {
     fn is_met_by(&self, report: &RunReport) -> bool {
         let mut required = self.failure.iter().chain([&self.finding]);
         let has_findings = required.all(|finding| finding.find(report).is_some());
-        let has_headline = self.headline.is_none_or(|headline| {
-            let worst_harm = report.harm.as_ref().and_then(|harm| harm.worst);
-            worst_harm == headline.worst_harm && self.finding.is_main_finding_of(report)
-        });
-        has_findings && has_headline
+        let worst_harm = report.harm.as_ref().and_then(|harm| harm.worst);
+        let leads = worst_harm == self.worst_harm && self.finding.is_main_finding_of(report);
+        has_findings && (leads || !self.is_main_finding)
     }
 }
 
@@ -228,12 +221,10 @@ impl ShrinkCandidate {
         // Choices that the schedule omits take their defaults, so the seed 0 only labels the run.
         let run = catch_panic(|| {
             let mut runner = ScenarioRunner::new(Arc::clone(&plan), plan.version);
-            let report = runner.follow(0, &self.choices, &mut NoTrace);
-            let is_same_bug = wanted.is_met_by(&report);
-            (report, is_same_bug)
+            runner.follow(0, &self.choices, &mut NoTrace)
         });
         // A panic is a different defect from the finding that is being preserved.
-        let Ok((report, is_same_bug)) = run else {
+        let Ok(report) = run else {
             return ShrinkTrialResult::rejected(plan.work_of(0));
         };
 
@@ -243,7 +234,8 @@ impl ShrinkCandidate {
         let is_complete = !report
             .findings_total
             .contains_key(CheckId::BudgetExceeded.name());
-        let reproduced = (is_small && is_complete && is_same_bug).then(|| Box::new(report));
+        let is_same_bug = is_small && is_complete && wanted.is_met_by(&report);
+        let reproduced = is_same_bug.then(|| Box::new(report));
         ShrinkTrialResult { reproduced, cost }
     }
 }

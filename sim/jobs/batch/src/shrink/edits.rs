@@ -4,6 +4,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use itertools::Itertools;
 use rebound_engine::{ChoiceValue, Duration, RandomChoiceName, Schedule};
 use rebound_generate::parts::{JsonPath, JsonPathSegment, at, places, with, without};
 use rebound_sim::scenario::ActionKind;
@@ -192,22 +193,10 @@ pub(super) fn with_command_limit(group: &Value, commands: u64) -> Value {
 
 /// Returns some numbers below `number`, in ascending order.
 fn smaller_numbers(number: u64) -> impl Iterator<Item = u64> {
-    let steps = [
-        1,
-        2,
-        3,
-        5,
-        number / 10,
-        number / 2,
-        number.saturating_sub(1),
-    ];
-    let mut fewer: Vec<u64> = steps
-        .into_iter()
-        .filter(|less| (1..number).contains(less))
-        .collect();
-    fewer.sort_unstable();
-    fewer.dedup();
-    fewer.into_iter()
+    let previous = number.saturating_sub(1);
+    let steps = [1, 2, 3, 5, number / 10, number / 2, previous].into_iter();
+    let smaller = steps.filter(|less| (1..number).contains(less));
+    smaller.sorted().dedup()
 }
 
 /// Makes each time shorter or rounder, and replaces each distribution with a constant.

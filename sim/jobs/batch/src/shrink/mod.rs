@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rebound_sim::results::{CheckId, FindingIdentity, FindingSignature, Recurrence};
-use rebound_sim::scenario::validate_document;
+use rebound_sim::scenario::{Removal, ScenarioOverride, validate_document};
 use rebound_sim::trace::NoTrace;
 use rebound_view::StoryLine;
 use schemars::JsonSchema;
@@ -30,6 +30,7 @@ pub use output::text;
 pub(crate) use output::{describe_step, plain_text};
 pub use size::ShrinkSizeMetrics;
 
+use crate::counterfactual::{Counterfactual, unless_refused};
 use crate::error::Error;
 use crate::explain::steps::remove_each_step;
 use crate::observer::ProgressListener;
@@ -37,7 +38,7 @@ use crate::run_spec::RunSpec;
 use crate::selected_finding::select_finding;
 use crate::summary;
 
-use candidate::{ShrinkCandidate, ShrinkGoal, ShrinkHeadline, ShrinkSizeLimit};
+use candidate::{ShrinkCandidate, ShrinkGoal, ShrinkSizeLimit};
 use edits::ShrinkEdit;
 use search::{ShrinkInterruption, Shrinker};
 use steps::{NeededStep, StepsToRemove};
@@ -121,9 +122,6 @@ pub fn shrink(
     let (report, recorded) = case.record(&mut NoTrace)?;
     let finding = select_finding(&report, options.check)?;
     let wanted = FindingIdentity::of(finding);
-    let headline = options.check.is_none().then(|| ShrinkHeadline {
-        worst_harm: report.harm.as_ref().and_then(|harm| harm.worst),
-    });
     // Unless the caller has chosen a check, a program that failed must fail in the result too.
     let failure = (report.findings.iter())
         .find(|finding| finding.check == CheckId::ProgramFailed && options.check.is_none())
@@ -137,15 +135,22 @@ pub fn shrink(
         events: u64::MAX,
         commands: u64::MAX,
     };
-    let mut removals = remove_each_step(case, &report, finding, options.threads)?;
-    removals.retain(|removal| removal.without != Recurrence::Same);
-    let needed: Vec<usize> = removals.iter().map(|removal| removal.index).collect();
+    let mut needed = Vec::new();
+    let mut reshardings = Vec::new();
+    for (index, removal) in remove_each_step(case, &report, finding, options.threads)? {
+        if removal.fate.recurrence != Recurrence::Same {
+            needed.push(index);
+        } else if plan.timeline[index].action.resharding().is_some() {
+            reshardings.push(Removal::Step(index).into());
+        }
+    }
     let needed_step = |index: &usize| NeededStep::of(plan, *index, &needed);
     let mut wanted = ShrinkGoal {
         by_steps: false,
         needed_steps: needed.iter().map(needed_step).collect(),
         finding: wanted,
-        headline,
+        is_main_finding: options.check.is_none(),
+        worst_harm: report.harm.as_ref().and_then(|harm| harm.worst),
         failure,
         original: Arc::clone(&case.plan),
     };
@@ -155,7 +160,9 @@ pub fn shrink(
     wanted.by_steps = idle.reproduced.is_none();
 
     let mut search = Shrinker::new(wanted, first, report, options, observer);
-    let complete = match reduce(&mut search, case) {
+    let reduced = remove_needless_steps(&mut search, case, &reshardings)
+        .and_then(|()| reduce(&mut search, case));
+    let complete = match reduced {
         Ok(()) => true,
         Err(ShrinkInterruption::Early) => false,
         Err(ShrinkInterruption::Failed(error)) => return Err(error),
@@ -231,13 +238,31 @@ fn step_edits(goal: &ShrinkGoal, best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     sets.into_iter().map(ShrinkEdit::Steps).collect()
 }
 
-/// Tries the largest reductions: only the needed steps, and then a single client, or all clients
-/// with few choices.
-fn reduce_coarsely(search: &mut Shrinker<'_>, case: &RunSpec) -> Result<(), ShrinkInterruption> {
+/// Removes all steps that the finding does not need. `reshardings` leave out some of them.
+fn remove_needless_steps(
+    search: &mut Shrinker<'_>,
+    case: &RunSpec,
+    reshardings: &[ScenarioOverride],
+) -> Result<(), ShrinkInterruption> {
     let mut removals = step_edits(&search.goal, &search.best);
     removals.truncate(1);
-    search.first_within(&removals, search.size_limit())?;
+    let kept = search.first_within(&removals, search.size_limit())?;
 
+    // A resharding would dominate every later trial. The recorded choices may need it although the
+    // seed does not, so the seed draws others.
+    if kept.is_none()
+        && !reshardings.is_empty()
+        && let Ok(Counterfactual(run)) = Counterfactual::with(case, reshardings)
+        && let Some((_, recorded)) = unless_refused(run.record(&mut NoTrace))?
+    {
+        let edit = ShrinkEdit::run(strip_scenario(&run), &Arc::new(recorded.choices));
+        search.first_within(&[edit], search.loose_size_limit())?;
+    }
+    Ok(())
+}
+
+/// Tries the largest reductions of the load: a single client, or all clients with few choices.
+fn reduce_coarsely(search: &mut Shrinker<'_>, case: &RunSpec) -> Result<(), ShrinkInterruption> {
     // As timeline steps, random faults can be removed and retimed one by one. Only a run without a
     // schedule has the faults that its seed draws.
     let scenario = search.best.scenario.clone();

@@ -11,7 +11,7 @@ use rebound_sim::results::RunReport;
 
 use crate::error::Error;
 use crate::observer::ProgressListener;
-use crate::pool::{JobOutcome, Pool, ResultOrder, break_if};
+use crate::pool::{JobOutcome, Pool, ResultOrder, StopFlag, break_if};
 
 /// The event budget for all trials: a few seconds on two cores. Unlike a time limit, it stops
 /// the search at the same candidate on every machine.
@@ -125,7 +125,7 @@ impl<'o> Shrinker<'o> {
         let best = &self.best;
         let steps = &self.report.steps;
         let rejected = &self.rejected_hashes;
-        let try_one = |(): &mut (), (index, edit): (usize, &ShrinkEdit), _: &_| {
+        let try_one = |(): &mut (), (index, edit): (usize, &ShrinkEdit), stop: &StopFlag| {
             let candidate = edit.apply(best);
             let key = candidate.key();
             let (candidate, trial) = if key.is_some_and(|key| rejected.contains(&key)) {
@@ -133,6 +133,10 @@ impl<'o> Shrinker<'o> {
             } else {
                 candidate.evaluate(wanted, most, steps)
             };
+            // Every earlier edit has started, and no later one can win.
+            if trial.reproduced.is_some() {
+                stop.set();
+            }
             JobOutcome::<_, Error>::Done((index, candidate, key, trial))
         };
 

@@ -12,10 +12,8 @@ use super::edits::ShrinkEdit;
 /// and so on at either end. Other edits remove whole ranges.
 pub(super) fn fewer_slot_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = Vec::new();
-    for path in places(&best.scenario)
-        .into_iter()
-        .filter(is_resharded_range)
-    {
+    let paths = places(&best.scenario).into_iter();
+    for path in paths.filter(is_resharded_range) {
         let text = at(&best.scenario, &path).and_then(Value::as_str);
         let Some(range) = text.and_then(parse_range) else {
             continue;
