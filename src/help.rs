@@ -46,32 +46,40 @@ const TASKS: [(&str, &str); 6] = [
     ),
 ];
 
+/// The first group has the commands of the README, in its order.
 const GROUPS: &[(&str, &[&str])] = &[
     (
         "Main commands",
         &[
-            "run",
-            "sweep",
-            "check",
-            "test",
-            "audit",
-            "drill",
-            "compare",
-            "scenarios",
+            "sweep", "replay", "run", "check", "compare", "drill", "test", "audit",
         ],
     ),
     (
         "Investigate a finding",
-        &["replay", "report", "tui", "shrink", "cause", "bisect"],
-    ),
-    ("Verify at scale", &["explore", "mutate", "merge"]),
-    (
-        "Test in other ways",
-        &["init", "serve", "conform", "check-history"],
+        &["report", "tui", "shrink", "cause", "bisect"],
     ),
     (
-        "Look things up",
-        &["versions", "libraries", "schema", "completions", "man"],
+        "Set up and look up",
+        &[
+            "scenarios",
+            "init",
+            "versions",
+            "libraries",
+            "schema",
+            "completions",
+            "man",
+        ],
+    ),
+    (
+        "For specialists",
+        &[
+            "merge",
+            "serve",
+            "explore",
+            "mutate",
+            "conform",
+            "check-history",
+        ],
     ),
 ];
 
