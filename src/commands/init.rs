@@ -42,7 +42,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         writer::write(path, OutputKind::Scenario, &scenario)?;
     }
 
-    let summary = report.scenario_text(out);
+    let summary = report.origin(out.view()) + (!out.quiet()).then(|| report.next_steps());
+    let summary = summary.text(out.view());
     if out.json_wanted() {
         out.json(&report)?;
     } else if arguments.out.is_some() {

@@ -263,7 +263,7 @@ fn a_sweep_ends_with_a_histogram_of_the_longest_chains() {
     let (_, histogram) = swept
         .split_once("the longest chain of each seed\n")
         .expect("one");
-    assert!(histogram.contains(" 1     10    100%  █"), "{histogram}");
+    assert!(histogram.contains(" 1     10  100%  █"), "{histogram}");
     assert!(
         histogram.lines().all(|line| line.chars().count() <= 80),
         "{histogram}"

@@ -48,7 +48,7 @@ fn assert_recommends_highest(lab: &Lab, seeds: &str, runs: &[Value], pointer: &s
         );
     }
     let page = lab.read("p.html");
-    assert!(page.contains(&format!("Start with seed {seed}:")));
+    assert!(page.contains(&format!("Start with seed {seed}.")));
     assert!(page.contains(&format!("Seed {seed} is explained below.")));
 }
 

@@ -166,14 +166,13 @@ fn a_check_is_reported_in_every_format() {
     let summary = lab.read("m.md");
     for part in [
         "## rebound check: 1 passed, 1 drifted, 2 failed\n",
-        "\n### drifted: regression seed 8 under 8.0.1\n\n- **at:** kept/regressions.json:5\n\
-         - **expected:** flagged (",
+        "\n**drifted**  kept/broken.json under 8.0.1, seed 8: expected flagged (",
         "\nbounce (app/2, SET &#35;13): The command got 165 redirects in a row ",
         "\n### failed: expectation under 8.0.1, seeds 0..2\n",
         "- **at:** kept/broken.json:4\n- **expected:** every run clean\n\
          - **found:** 2 of 2 runs flagged, longest chain 165\n",
         "  ```console\n  rebound replay kept/broken.json --seed 7 --version 8.0.1\n",
-        "| kept/broken.json | 1 | 1 | 2 | 0 | 0 |",
+        "| kept/broken.json | FAILED | passed |",
     ] {
         assert!(summary.contains(part), "{part}: {summary}");
     }

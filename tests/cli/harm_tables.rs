@@ -264,3 +264,17 @@ fn no_change_shortens_an_outage_that_never_ends() {
     let text = unwrapped(&lab.shell("rebound compare dead.yaml --suggest --seeds 6 -j 1"));
     assert!(text.contains("None has a clear gain."), "{text}");
 }
+
+#[test]
+fn a_comparison_gives_no_length_to_an_outage_that_never_ends() {
+    let lab = Lab::empty();
+    lab.write("dead.yaml", DEAD_PRIMARY);
+    for rows in [
+        "--versions 8.1,9.1",
+        "--vary library=lettuce,lettuce-recipe",
+    ] {
+        let text = unwrapped(&lab.shell(&format!("rebound compare dead.yaml {rows} --seeds 6")));
+        assert!(text.contains("without end"), "{text}");
+        assert!(!text.contains("Lower: read outage"), "{text}");
+    }
+}

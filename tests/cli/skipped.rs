@@ -131,13 +131,10 @@ fn a_seed_of_another_version_has_a_warning_until_its_command_is_run() {
     lab.shell(report["warnings"][0]["command"].as_str().unwrap());
     let ended = lab.shell("rebound check --junit out.xml --summary out.md");
     assert!(!ended.stdout.contains("warning"), "{}", ended.stdout);
-    for file in ["out.xml", "out.md"] {
-        assert_eq!(
-            lab.read(file).matches("still flagged, as recorded").count(),
-            2,
-            "{file}"
-        );
-    }
+    let junit = lab.read("out.xml");
+    assert_eq!(junit.matches("still flagged, as recorded").count(), 2);
+    let summary = lab.read("out.md");
+    assert!(summary.contains("Still flagged, as recorded: 2 seeds"));
 }
 
 #[test]

@@ -52,7 +52,7 @@ fn a_sweep_is_valid_and_its_seeds_are_in_order() {
         "0 clean, 12 flagged (100%), 0 inconclusive",
         "60 of 60 bounced (100%)",
         "  writes       0 lost, 0 executed twice",
-        "  bounce                  12    100%          60  3\n",
+        "  bounce                12  100%        60  3\n",
         "seeds 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14\n",
         "seed (longest chain)",
     ] {

@@ -496,10 +496,10 @@ fn the_answer_comes_first_and_fits_a_screen() {
     }
     let compared = lab.run(&["compare", SLOW, "--seeds", "0..1"]).stdout;
     assert!(height(&compared) <= 50, "{compared}");
-    assert_says(&compared, 4, &["readers", "8.0.0-rc1", "5 bounced"]);
+    assert_says(&compared, 10, &["readers", "8.0.0-rc1", "5 bounced"]);
     assert_says(
         &compared,
-        50,
+        4,
         &["Every run is clean under", "flagged under 8.0.0-rc1"],
     );
     let swept = lab.run(&["sweep", SLOW, "--seeds", "0..2"]).stdout;

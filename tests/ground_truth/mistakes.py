@@ -170,7 +170,7 @@ class Comparison:
         inside = log.data_requests(start + TOLERANCE, end - TOLERANCE)
         if "sent nothing" in why:
             self.require("traffic", not inside, f"{len(inside)} requests {claim}")
-        if "sent no such request" in why and shard is not None:
+        if "sent no request of the affected kind" in why and shard is not None:
             own = [request for request in inside if request.words[1].startswith(TAGS[shard])]
             self.require("traffic", not own, f"{len(own)} requests {claim}")
 

@@ -13,11 +13,7 @@ pub fn add(ci_report: &mut CiReport, report: &AuditReport) {
     let verdict = wording::verdict(report).0;
     let headline = wording::headline(report);
     ci_report.heading = format!("{}: {headline}", wording::subject(report));
-
-    // The summary lists the regressions as its problems.
-    let others = wording::sections(report).skip(usize::from(!report.regressions.is_empty()));
-    ci_report.opening = audit_document::caveat(report);
-    ci_report.details = audit_document::details(ReportView::SUMMARY.brief(), report, others);
+    ci_report.document = audit_document::body(ReportView::SUMMARY, report);
 
     let document = ReportDocument::Audit(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));

@@ -12,7 +12,6 @@ use rebound_sim::scenario::ExpectedVerdict;
 use crate::render::ci::{
     CiAssertionKind, CiCase, CiCaseStatus, CiReport, Reproducer, SourceLocation,
 };
-use crate::render::document::fact;
 use crate::render::text::check;
 
 const STILL_FLAGGED: &str = "still flagged, as recorded";
@@ -53,7 +52,6 @@ pub fn add(
 
         if check::is_still_flagged(&judged.item) {
             case.details.push((STILL_FLAGGED, case.found.clone()));
-            ci_report.details += fact(STILL_FLAGGED, case.context());
         }
 
         let own_warning = warnings.iter().find(|warning| {

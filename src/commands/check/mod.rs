@@ -27,10 +27,10 @@ use crate::arguments::{
 };
 use crate::exit::{Exit, Failure};
 use crate::library::BuiltInScenario;
-use crate::output::{Output, print_message, print_warning};
+use crate::output::{Output, ReportView, print_message, print_warning};
 use crate::progress;
 use crate::render::ci::CiReport;
-use crate::render::report::{ReportDocument, page};
+use crate::render::report::{ReportDocument, check as check_page, page};
 use crate::render::text::keep_advice::KeepAdvice;
 use crate::render::text::{check as text, programs};
 
@@ -292,7 +292,7 @@ fn check_and_print(
         // Code scanning must not take a retest's findings for those of the recorded results.
         ci_report.series += " --retest";
     }
-    ci_report.details += text::closing(&report);
+    ci_report.document = check_page::body(ReportView::SUMMARY, &report, &advice);
 
     let document = ReportDocument::Check(Box::new(report.clone()), advice.clone());
     ci_report.page = Some(Box::new(move || page(&document, &[])));
@@ -329,6 +329,8 @@ fn check_and_print(
             "a retest cannot judge a finding that is also gone under the kept version"
         } else if mode == CheckMode::Retest {
             "an untested seed cannot show that its findings are gone"
+        } else if report.items.iter().any(text::has_untested_rule) {
+            "an untested rule cannot show a bug: let some clients send during the hand-over"
         } else if arguments.keep {
             "a run that tests nothing was not kept: make its fault meet the clients, or save a new one with `rebound test`"
         } else {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use itertools::{Itertools, chain};
-use rebound_advice::steps::{Runbook, RunbookAction, RunbookStep};
+use rebound_advice::steps::Runbook;
 use rebound_batch::files;
 use rebound_drill::fixes::{
     ChangeInstructions, RecommendedChange, distinct_changes, recipe_excerpts,
@@ -15,10 +15,12 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{InitReport, fixed_drills};
 use crate::exit::Failure;
 use crate::output::print_warning;
-use crate::render::document::markdown::{fenced, readable_paragraph as prose};
-use crate::render::document::{Document, RichText, gap, heading, lines, paragraph};
+use crate::render::document::html::anchor;
+use crate::render::document::{
+    Document, RichText, fact, gap, heading, list, paragraph, script, title,
+};
+use crate::render::text::fix::numbered_steps;
 use crate::render::text::recipe;
-use crate::render::text::row::RowFact;
 use crate::writer;
 
 pub const IN_ORDER: &str = "Each builds on the earlier ones.";
@@ -33,122 +35,41 @@ const DEFECTS: &str = "The files show these defects, and no drill has tested the
     data before any change that restarts a server. A running server takes a new password or other \
     setting only with `CONFIG SET`, and a Sentinel with `SENTINEL SET`. Then run the drills again.";
 
-/// A change, or the rollout that follows all changes.
-struct StepsSection<'a> {
-    name: String,
-    title: String,
-    facts: Vec<(&'static str, String)>,
-    runbook: Option<&'a Runbook>,
-    /// The runbook's steps, in which each check of the report is stated only once.
-    steps: Vec<RunbookStep>,
+fn title_of(change: &RecommendedChange) -> String {
+    let mark = if change.is_optional {
+        " (optional)"
+    } else {
+        ""
+    };
+    format!("Change {}: {}{mark}", change.number, change.with)
 }
 
-impl<'a> StepsSection<'a> {
-    fn all(report: &'a InitReport) -> Vec<Self> {
-        let Some(procedure) = &report.procedure else {
-            return Vec::new();
-        };
-
-        let changes = procedure.changes.iter();
-        let mut sections = changes
-            .map(|change| Self::of_change(change, report))
-            .collect_vec();
-        if let Some(rollout) = &procedure.rollout {
-            sections.push(Self::of_rollout(rollout));
-        }
-
-        let mut earlier = Vec::new();
-        for section in &mut sections {
-            if let Some(runbook) = section.runbook {
-                section.steps = runbook.abridged_steps(&earlier);
-                earlier.push((section.name.as_str(), runbook));
-            }
-        }
-        sections
-    }
-
-    fn of_change(change: &'a RecommendedChange, report: &InitReport) -> Self {
-        let mut title = change.with.clone();
-        let mut facts = change.account(&report.advice);
-        if change.is_optional {
-            title += " (optional)";
-            facts.insert(0, ("optional", OPTIONAL.to_owned()));
-        }
-
-        let drills = report.procedure.iter().flat_map(|own| &own.drills);
-        let helped = drills
-            .filter(|fixed| fixed.helped_by.contains(&change.number))
-            .map(|fixed| &fixed.drill)
-            .join(", ");
-        if !helped.is_empty() {
-            facts.insert(0, ("helps", helped));
-        }
-
-        StepsSection {
-            name: format!("Change {}", change.number),
-            title,
-            facts,
-            runbook: match &change.instructions {
-                ChangeInstructions::Runbook(runbook) => Some(runbook),
-                ChangeInstructions::ClientRecipe(_) => None,
-            },
-            steps: Vec::new(),
-        }
-    }
-
-    fn of_rollout(rollout: &'a Runbook) -> Self {
-        let mut facts = vec![("price", rollout.price.clone())];
-        for precondition in &rollout.preconditions {
-            facts.push(("needs", precondition.clone()));
-        }
-
-        StepsSection {
-            name: "Last".to_owned(),
-            title: "finish and check".to_owned(),
-            facts,
-            runbook: Some(rollout),
-            steps: Vec::new(),
-        }
-    }
-
-    /// Returns the commands that edit the owner's files, without their last line break.
-    fn diff_command(&self) -> Option<&'a str> {
-        let command = self.runbook?.diff_command.as_deref()?;
-        Some(command.trim_end_matches('\n'))
-    }
-
-    fn heading(&self) -> String {
-        format!("{}: {}", self.name, self.title)
-    }
-
-    /// Returns its facts, and then its steps.
-    fn row_facts(&self) -> Vec<RowFact> {
-        let facts = self
-            .facts
-            .iter()
-            .map(|(label, text)| RowFact::prose(label, text));
-        facts.chain(step_facts(&self.steps)).collect()
-    }
+/// Returns `text`, in which "(change 1)" and the like lead to the first change that they name.
+pub fn with_links(text: &str, report: &InitReport) -> RichText {
+    let linked = || {
+        let (before, rest) = text.split_at(text.find("(change")?);
+        let (words, after) = rest.split_at(rest.find(')')? + 1);
+        let number = words.split([' ', ',', ')']).nth(1)?;
+        let mut changes = report.procedure.as_ref()?.changes.iter();
+        let change = changes.find(|change| change.number.to_string() == number)?;
+        let link = RichText::from(words).linked_to(&format!("#{}", anchor(&title_of(change))));
+        Some(RichText::from(before) + link + with_links(after, report))
+    };
+    linked().unwrap_or_else(|| text.into())
 }
 
 /// Returns the section about the defects that no measured change removes, if there are any.
-fn defects_section(report: &InitReport) -> String {
+fn defects_section(report: &InitReport) -> Document {
     let has_change = |risk: &DrillRisk| {
         let advice = report.advice.iter();
         let own = advice.filter(|advice| risk.drills.first() == Some(&advice.drill));
         distinct_changes(own).next().is_some()
     };
     let risks = report.risks.iter();
-    let items = risks
+    let texts = risks
         .filter(|risk| risk.defect.is_some() && !has_change(risk))
-        .map(|risk| chain!([&risk.why], &risk.fix).join(" "))
-        .map(|text| format!("- {}\n", prose(&text)))
-        .join("");
-
-    if items.is_empty() {
-        return items;
-    }
-    format!("\n### First: the defects in the files\n\n{DEFECTS}\n\n{items}")
+        .map(|risk| chain!([&risk.why], &risk.fix).join(" "));
+    list(texts).below(heading("First: the defects in the files") + paragraph(DEFECTS))
 }
 
 /// Saves the steps of any changes, and returns their file. The drills need no writable folder.
@@ -157,8 +78,8 @@ pub fn save(report: &InitReport) -> Option<String> {
     if report.procedure.is_none() && defects.is_empty() {
         return None;
     }
-    let steps = runbook_file(report);
-    let text = format!("## rebound drill: changes\n\n{ORDER}\n{defects}{steps}");
+    let opening = title("rebound drill: changes") + paragraph(ORDER);
+    let text = (opening + defects + document(report)).markdown_file();
 
     // With this name, the steps of one deployment never replace or pass for those of another.
     let hash = xxh3_64(format!("{}{text}", report.scenario).as_bytes()) as u32;
@@ -175,48 +96,64 @@ pub fn save(report: &InitReport) -> Option<String> {
     Some(path.display().to_string())
 }
 
-/// Returns the [`document`] as a file that is also read as plain text, with numbered steps.
-fn runbook_file(report: &InitReport) -> String {
-    let mut text = Document::from(fixed_drills::table(report)).markdown();
-    for section in StepsSection::all(report) {
-        text += &format!("\n### {}: {}\n\n", section.name, prose(&section.title));
-        if let Some(runbook) = section.runbook {
-            text += &format!("{}\n\n", prose(&runbook.purpose));
-        }
-        for (label, fact) in &section.facts {
-            text += &format!("- **{label}:** {}\n", prose(fact));
-        }
-
-        for (number, step) in (1..).zip(&section.steps) {
-            text += &format!("\n{number}. {}:\n", prose(&step.on.to_string()));
-            for action in &step.actions {
-                text += &format!("    - {}\n", prose(&action.to_string()));
-            }
-            if let Some(next) = &step.at_stop {
-                text += &format!("    - **At a stop:** {}\n", prose(next));
-            }
-        }
-        if let Some(command) = section.diff_command() {
-            text += &format!("\n{}", fenced("sh", command));
-        }
-    }
-    text + &recipe::sections(recipe_excerpts(&report.advice)).markdown()
+/// Returns the table of fixes, and a section for each change, the rollout and each recipe.
+pub fn document(report: &InitReport) -> Document {
+    Document::from(fixed_drills::table(report))
+        + sections(report)
+        + recipe::sections(recipe_excerpts(&report.advice))
 }
 
-/// Returns the table of fixes, and a section for each change and each recipe.
-pub fn document(report: &InitReport) -> Document {
-    let mut changes = Document::from(fixed_drills::table(report));
-    for section in StepsSection::all(report) {
-        changes += heading(RichText::bold(section.heading()));
-        changes += section
-            .runbook
-            .map(|runbook| paragraph(&runbook.purpose).not_in_terminal());
-        for fact in section.row_facts() {
-            changes += fact.document();
+fn sections(report: &InitReport) -> Document {
+    let mut text = Document::default();
+    let Some(procedure) = &report.procedure else {
+        return text;
+    };
+
+    // Each check is stated only once, and later steps refer to it by the name of its section.
+    let numbers = procedure.changes.iter().map(|change| change.number);
+    let names = numbers
+        .map(|number| format!("Change {number}"))
+        .collect_vec();
+    let mut earlier = Vec::new();
+    for (change, name) in procedure.changes.iter().zip(&names) {
+        let drills = procedure.drills.iter();
+        let helped = drills.filter(|fixed| fixed.helped_by.contains(&change.number));
+        let helped = helped.map(|fixed| &fixed.drill).join(", ");
+        let facts = chain!(
+            (!helped.is_empty()).then_some(("helps", helped)),
+            change
+                .is_optional
+                .then(|| ("optional", OPTIONAL.to_owned())),
+            change.account(&report.advice)
+        );
+
+        text += heading(RichText::bold(title_of(change)));
+        text += facts
+            .map(|(label, words)| fact(label, words))
+            .collect::<Document>();
+        if let ChangeInstructions::Runbook(runbook) = &change.instructions {
+            text += instructions(runbook, &earlier);
+            earlier.push((name.as_str(), runbook));
         }
-        changes += section.diff_command().map(|command| gap() + lines(command));
     }
-    changes + recipe::sections(recipe_excerpts(&report.advice))
+
+    if let Some(rollout) = &procedure.rollout {
+        text += heading(RichText::bold("Last: finish and check")) + fact("price", &rollout.price);
+        for precondition in &rollout.preconditions {
+            text += fact("needs", precondition);
+        }
+        text += instructions(rollout, &earlier);
+    }
+    text
+}
+
+/// Returns the steps of a runbook, and the commands that edit the owner's files.
+fn instructions(runbook: &Runbook, earlier: &[(&str, &Runbook)]) -> Document {
+    let edits = runbook.diff_command.as_deref();
+    gap()
+        + paragraph(&runbook.purpose).not_in_terminal()
+        + numbered_steps(&runbook.abridged_steps(earlier))
+        + edits.map(|command| gap() + script(command))
 }
 
 /// Returns the whole procedure if a change is for `drill`, for a case that stands alone.
@@ -225,39 +162,7 @@ pub fn details_for(drill: &str, report: &InitReport) -> Vec<(&'static str, Strin
     if distinct_changes(of_drill).next().is_none() {
         return Vec::new();
     }
-
-    let mut details = Vec::new();
-    for section in StepsSection::all(report) {
-        details.push(("change", section.heading()));
-        for fact in section.row_facts() {
-            details.push((fact.label, fact.text));
-        }
-        if let Some(command) = section.diff_command() {
-            details.extend(command.lines().map(|line| ("diff", line.to_owned())));
-        }
-    }
-    details
-}
-
-fn step_facts(steps: &[RunbookStep]) -> Vec<RowFact> {
-    let mut facts = Vec::new();
-    for (number, step) in (1..).zip(steps) {
-        let mut heading = format!("{number}. {}:", step.on);
-        let mut lines = Vec::new();
-        for action in &step.actions {
-            if let RunbookAction::Run { command } = action {
-                lines.push(RowFact::command("run", command));
-            } else if lines.is_empty() {
-                heading += &format!(" {action}");
-            } else {
-                lines.push(RowFact::prose("then", &action.to_string()));
-            }
-        }
-        facts.push(RowFact::prose("step", &heading));
-        facts.extend(lines);
-        if let Some(next) = &step.at_stop {
-            facts.push(RowFact::prose("at stop", next));
-        }
-    }
-    facts
+    let text = sections(report).markdown();
+    let lines = text.lines().filter(|line| !line.is_empty());
+    lines.map(|line| ("change", line.to_owned())).collect()
 }

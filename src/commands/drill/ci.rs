@@ -8,6 +8,7 @@ use super::report::INTERRUPTED_SEARCH;
 use super::{InitReport, changes, facts, gate};
 use crate::output::ReportView;
 use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport};
+use crate::render::document::Document;
 use crate::render::text::baseline::describe_harm_change;
 use crate::render::text::row::TrialRow;
 
@@ -16,8 +17,7 @@ impl InitReport {
     pub(super) fn add_cases(&self, ci_report: &mut CiReport) {
         let table = self.table(false);
         ci_report.heading = self.headline();
-        ci_report.opening =
-            self.lead_and_servers(ReportView::SUMMARY) + self.body(ReportView::SUMMARY);
+        ci_report.document = self.lead_and_servers() + self.body(ReportView::SUMMARY);
         ci_report.recipes = recipe_excerpts(&self.advice).cloned().collect();
 
         for (drill, row) in self.drills.iter().zip(&table.rows) {
@@ -78,12 +78,13 @@ impl InitReport {
         if self.is_search_interrupted {
             case.details.push(("note", INTERRUPTED_SEARCH.to_owned()));
         }
-        let servers = facts::table(&self.servers).into_iter();
+        let servers = Document::from(facts::table(&self.servers).map(Document::from));
         for line in servers
-            .flat_map(|table| table.aligned(ReportView::SUMMARY, 0).lines().collect_vec())
-            .chain(self.legend.clone())
+            .text(ReportView::SUMMARY)
+            .lines()
+            .chain(self.legend.as_deref())
         {
-            case.details.push(("facts", line));
+            case.details.push(("facts", line.to_owned()));
         }
         if let Some(platform) = &self.platform {
             case.details.push(("note", platform.sentences().join(" ")));

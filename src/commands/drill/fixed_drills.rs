@@ -6,8 +6,7 @@ use rebound_trial::figures::FailoverFigures;
 
 use super::InitReport;
 use super::rows::{loss_cell, outage_cell};
-use crate::output::ReportView;
-use crate::render::document::{Document, Table, gap, line, lines};
+use crate::render::document::{Document, Table, gap, line};
 
 const HEAD: [&str; 6] = [
     "drill",
@@ -35,9 +34,8 @@ pub fn table(report: &InitReport) -> Option<Document> {
         table.row(cells(fixed, report));
     }
 
-    let aligned = lines(table.aligned(ReportView::SUMMARY, 0).render());
     let caption = line(format!("Each drill today, and after {changes}:"));
-    Some(gap() + caption + Document::from(table).or_in_terminal(aligned))
+    Some(gap() + caption + table)
 }
 
 fn cells(fixed: &FixedDrill, report: &InitReport) -> Vec<String> {

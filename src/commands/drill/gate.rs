@@ -181,6 +181,18 @@ impl InitReport {
         })
     }
 
+    /// Names the failures that make the exit code 1 although the user has accepted others.
+    pub(super) fn unaccepted_failures_note(&self) -> Option<String> {
+        let mut failures = self.drills.iter().flat_map(|row| {
+            row.reasons(TrialResult::Failed)
+                .filter(|failure| self.fails(objection_to_failure(row, *failure)))
+                .map(|failure| format!("{}:{}", row.drill, failure.name_without_dashes()))
+        });
+        let names = failures.join(",");
+        let is_needed = !self.accepted.is_empty() && !names.is_empty();
+        is_needed.then(|| format!("The command still fails, because --accept lacks {names}."))
+    }
+
     fn has_regression(&self) -> bool {
         self.drills.iter().any(has_regressed) || self.new_defects().next().is_some()
     }

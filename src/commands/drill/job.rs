@@ -162,7 +162,7 @@ impl Arguments {
                 ended = ended.and(compared);
             }
         }
-        print_now(&report.opening(out.view()).text(out.view()), out)?;
+        print_now(&report.opening().text(out.view()), out)?;
 
         let ended = self.find_fixes(rehearsal, report, ended, out)?;
         print_now(&report.table_text(out), out)?;
@@ -225,9 +225,9 @@ impl Arguments {
         if out.json_wanted() {
             out.json(report)
         } else if self.only_exports() {
-            out.text(report.next_steps().trim_start())
+            out.text(report.next_steps().text(out.view()).trim_start())
         } else {
-            out.text(&report.closing_text(out))
+            out.text(&report.closing(out.view()).text(out.view()))
         }
     }
 }

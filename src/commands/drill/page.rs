@@ -5,10 +5,9 @@ use rebound_drill::risk::DrillRisk;
 
 use super::{InitReport, changes};
 use crate::output::ReportView;
-use crate::render::document::{Document, RichText, heading, list, paragraph, paragraphs, title};
+use crate::render::document::{Document, RichText, heading, paragraph, paragraphs, title};
 use crate::render::html;
 use crate::render::report::trial::{chart, table_below_causes};
-use crate::render::text::format::count;
 use crate::render::text::row::TrialRow;
 
 const TITLE: &str = "Failover drills";
@@ -16,44 +15,34 @@ const TITLE: &str = "Failover drills";
 impl InitReport {
     pub(super) fn page(&self) -> String {
         let view = ReportView::PAGE;
-        html::page(TITLE, title(TITLE) + self.opening(view) + self.body(view)).render()
+        html::page(TITLE, title(TITLE) + self.opening() + self.body(view)).render()
     }
 
     pub(super) fn body(&self, view: ReportView) -> Document {
-        let mut body: Document = (1..).zip(&self.risks).map(describe_risk).collect();
+        let risks = (1..)
+            .zip(&self.risks)
+            .map(|(number, risk)| self.describe_risk(number, risk));
+        let mut body: Document = risks.collect();
         body += paragraphs(self.conclusion());
 
         let has_risk = |row: &TrialRow| self.risks.iter().any(|risk| risk.is_shown_in(&row.name));
-        let details = |index: usize| self.row_details(&self.drills[index]);
+        let details = |index: usize| row_details(&self.drills[index]);
         body += table_below_causes(view, &self.table(false), details, has_risk);
 
-        body += changes::document(self);
-        body += list(&self.warnings).below(heading("Warnings"));
-        body += heading("Notes") + paragraph(self.summary()) + list(self.caveats());
-        let assumptions = count(self.assumptions.len() as u64, "assumption");
-        body + list(self.open_assumptions(true)).folded(assumptions)
+        body + changes::document(self) + heading("Notes") + self.origin(view)
     }
 
-    fn row_details(&self, drill: &DrillOutcome) -> Document {
-        let mut sources =
-            "The row has the worst figures of all its runs, and the chart is of one of them."
-                .to_owned();
-        if self.guesses_library {
-            sources += " Its clients stand in for a library that no input names, so the row does not \
-                        count their own mistakes, such as a repeated write.";
+    fn describe_risk(&self, number: usize, risk: &DrillRisk) -> Document {
+        let mut name = RichText::bold(format!("Risk {number}: {}", risk.title));
+        if !risk.drills.is_empty() {
+            name = name + format!(" ({})", risk.drills.join(", "));
         }
-        let run = drill
-            .evidence
-            .first()
-            .and_then(|evidence| evidence.run.as_ref());
-        paragraphs(&drill.description) + chart(run).below(paragraph(sources).classed("note"))
+        let fix = risk.fix.as_ref().map(|fix| changes::with_links(fix, self));
+        paragraph(name) + paragraph(&risk.why) + paragraphs(fix)
     }
 }
 
-fn describe_risk((number, risk): (usize, &DrillRisk)) -> Document {
-    let mut name = RichText::bold(format!("Risk {number}: {}", risk.title));
-    if !risk.drills.is_empty() {
-        name = name + format!(" ({})", risk.drills.join(", "));
-    }
-    paragraph(name) + paragraph(&risk.why) + paragraphs(&risk.fix)
+fn row_details(drill: &DrillOutcome) -> Document {
+    let first = drill.evidence.first();
+    paragraphs(&drill.description) + chart(first.and_then(|evidence| evidence.run.as_ref()))
 }

@@ -323,6 +323,7 @@ impl InitReport {
         }
 
         sentences.extend(self.failing_defects_note());
+        sentences.extend(self.unaccepted_failures_note());
         sentences.extend(self.unused_accepts_note());
         sentences.extend(self.harmless_changes());
 

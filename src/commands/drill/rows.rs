@@ -54,7 +54,10 @@ impl InitReport {
 
     fn row(&self, drill: &DrillOutcome, verbose: bool) -> TrialRow {
         let runs = self.explained_runs(drill).iter();
-        let mut explanations = runs.map(|run| explain(run, verbose)).collect_vec();
+        let mut explanations = runs.map(|run| explain(run, drill, verbose)).collect_vec();
+        if self.guesses_library {
+            excuse_clients(&mut explanations, drill);
+        }
         add_remedies(&mut explanations, drill, &self.advice);
 
         let cells = match drill.figures.as_ref().zip(drill.worst_harm()) {
@@ -214,7 +217,32 @@ fn add_remedies(explanations: &mut [RowExplanation], drill: &DrillOutcome, advic
     }
 }
 
-fn explain(run: &DrillEvidence, verbose: bool) -> RowExplanation {
+/// Says why the row's result lacks the findings that only the clients of a guessed library have.
+fn excuse_clients(explanations: &mut [RowExplanation], drill: &DrillOutcome) {
+    let own = drill
+        .figures
+        .iter()
+        .flat_map(DrillFigures::client_findings)
+        .collect_vec();
+    for (explanation, run) in explanations.iter_mut().zip(&drill.evidence) {
+        if run
+            .reasons
+            .iter()
+            .any(|reason| own.contains(&&reason.check))
+        {
+            let note = format!(
+                "The clients stand in for a library that no input names, so the row does not count \
+                 their own mistakes: {}.",
+                own.iter().join(", ")
+            );
+            explanation
+                .evidence
+                .insert(0, RowFact::prose("note", &note));
+        }
+    }
+}
+
+fn explain(run: &DrillEvidence, drill: &DrillOutcome, verbose: bool) -> RowExplanation {
     let kind = |reason: &DrillReason| RowReasonKind {
         check: reason.check.clone(),
         cause: reason.cause.clone(),
@@ -246,6 +274,7 @@ fn explain(run: &DrillEvidence, verbose: bool) -> RowExplanation {
         Some(outage) => evidence = RowFact::of_outage(outage, verbose),
         None => {}
     }
+    evidence.extend(RowFact::of_worse_run(drill.worst_harm(), outage));
     if run.is_prolonged {
         evidence.push(RowFact::prose("note", "This run has a prolonged fault."));
     }

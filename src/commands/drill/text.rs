@@ -1,4 +1,4 @@
-//! The report for a terminal.
+//! The report for a terminal, and the parts that a page shares with it.
 
 use std::cmp::Reverse;
 
@@ -13,7 +13,9 @@ use textwrap::core::display_width;
 use super::settings::describe_input;
 use super::{InitReport, changes, facts};
 use crate::output::{Output, ReportView, Style};
-use crate::render::document::{Document, RichText, gap, lines, wide_paragraph};
+use crate::render::document::{
+    self, Document, ListMarker, RichText, command, gap, heading, line, lines, wide_paragraph,
+};
 use crate::render::text::format::{count, labelled, wrap};
 use crate::render::text::row::SharedExplanation;
 use crate::render::text::width;
@@ -53,17 +55,14 @@ pub fn fix(risk: &DrillRisk) -> String {
 
 impl InitReport {
     /// Returns the headline, and all that stands between it and the risks.
-    pub(super) fn opening(&self, view: ReportView) -> Document {
+    pub(super) fn opening(&self) -> Document {
         let headline = RichText::verdict(self.tone(), escape(&self.headline()));
-        wide_paragraph(headline).classed("answer") + self.lead_and_servers(view)
+        wide_paragraph(headline).classed("answer") + self.lead_and_servers()
     }
 
-    pub(super) fn lead_and_servers(&self, view: ReportView) -> Document {
+    pub(super) fn lead_and_servers(&self) -> Document {
         let mut text = paragraphs(&self.lead());
-        if let Some(table) = facts::table(&self.servers) {
-            let aligned = table.aligned(view, 0).render_split(view, width::table());
-            text += gap() + Document::from(table).or_in_terminal(lines(aligned));
-        }
+        text += facts::table(&self.servers).map(|table| gap() + table);
         text + paragraphs(self.legend.as_slice()) + (!self.risks.is_empty()).then(gap)
     }
 
@@ -81,47 +80,30 @@ impl InitReport {
     }
 
     /// Returns the lines below the table.
-    pub(super) fn closing_text(&self, out: &Output) -> String {
-        let mut text = paragraphs(&self.conclusion()).text(out.view());
-        if !out.verbose() {
-            text += &self.brief_caveats();
-        }
+    pub(super) fn closing(&self, view: ReportView) -> Document {
+        let mut text = paragraphs(&self.conclusion());
+        text += (!view.is_verbose).then(|| self.brief_caveats());
         if let Some(file) = &self.changes_file {
-            text += &wrap(
-                &format!(
-                    "The steps of each change are in {file}. {}",
-                    changes::IN_ORDER
-                ),
-                "",
-            );
+            let order = changes::IN_ORDER;
+            text += wide_paragraph(format!("The steps of each change are in {file}. {order}"));
         }
-
-        if !out.quiet()
-            && let Some(offer) = self.baseline_offer()
-        {
-            text += &offer;
+        if !view.is_quiet {
+            text += self.baseline_offer().map(lines);
         }
 
         // A fix is safe only with its steps, so they are printed if they could not be saved.
-        if out.verbose() || self.changes_file.is_none() {
-            text += &changes::document(self).text(out.view());
+        if view.is_verbose || self.changes_file.is_none() {
+            text += changes::document(self);
         }
-        if out.verbose() {
-            text += &self.details(out);
-        } else if !out.quiet() {
+        if view.is_verbose {
+            text += self.details(view) + self.origin(view);
+        } else if !view.is_quiet {
             let assumptions = count(self.assumptions.len() as u64, "assumption");
-            text += &wrap(
-                &format!("--verbose adds the evidence, replay commands and {assumptions}."),
-                "",
-            );
-            text += &self.next_steps();
+            text += wide_paragraph(format!(
+                "--verbose adds the evidence, replay commands and {assumptions}."
+            ));
         }
-
-        if text.is_empty() {
-            text
-        } else {
-            format!("\n{text}")
-        }
+        (text + (!view.is_quiet).then(|| self.next_steps())).below(gap())
     }
 
     /// Returns the warnings that the opening or a risk has.
@@ -141,8 +123,8 @@ impl InitReport {
     }
 
     /// Returns the caveats that neither the opening nor a risk has stated.
-    fn brief_caveats(&self) -> String {
-        let mut text = String::new();
+    fn brief_caveats(&self) -> Document {
+        let mut text = Document::default();
         let of_platform = self
             .platform
             .as_ref()
@@ -152,7 +134,7 @@ impl InitReport {
         for warning in problems.chain(&self.notes.warnings).unique() {
             let is_stated = stated.contains(&warning);
             if !is_stated && Some(warning) != of_platform.as_ref() {
-                text += &note("warning:", warning);
+                text += note("warning:", warning);
             }
         }
 
@@ -161,15 +143,15 @@ impl InitReport {
             settings.filter(|setting| setting.treatment == SettingTreatment::Unsupported);
         let names = left_out.map(|setting| &setting.name).unique().join(", ");
         if !names.is_empty() {
-            text += &note("warning:", &format!("The drills leave out {names}."));
+            text += note("warning:", &format!("The drills leave out {names}."));
         }
 
         let unknowns = self.unknowns();
         for unknown in unknowns.iter().take(BRIEF_UNKNOWNS) {
-            text += &note("unknown:", unknown);
+            text += note("unknown:", unknown);
         }
         if unknowns.len() > BRIEF_UNKNOWNS {
-            text += &note(
+            text += note(
                 "unknown:",
                 &format!("--verbose lists {} more.", unknowns.len() - BRIEF_UNKNOWNS),
             );
@@ -186,13 +168,13 @@ impl InitReport {
                 }
             });
             for (names, reason) in reasons {
-                text += &note("unclear:", &format!("{names}: {reason}"));
+                text += note("unclear:", &format!("{names}: {reason}"));
             }
         }
         text
     }
 
-    fn details(&self, out: &Output) -> String {
+    fn details(&self, view: ReportView) -> Document {
         let faults = self
             .drills
             .iter()
@@ -200,87 +182,66 @@ impl InitReport {
 
         let mut rows = self.table(true).rows;
         rows.sort_by_key(|row| Reverse(row.severity));
-        format!(
-            "{}\nThe drills:\n{}\n{}",
-            SharedExplanation::sections(out.view(), &rows).text(out.view()),
-            bullets(&faults.collect_vec()),
-            self.scenario_text(out)
-        )
+        let faults = bullets(&faults.collect_vec()).below(heading("The drills:"));
+        SharedExplanation::sections(view, &rows) + faults + gap()
     }
 
     /// Returns the origin of the scenario. With `--quiet`, it has only the caveats and the settings
     /// that are left out.
-    pub fn scenario_text(&self, out: &Output) -> String {
-        let mut text = self
-            .warnings
-            .iter()
-            .map(|warning| note("warning:", warning))
-            .join("");
-        if !out.quiet() {
-            text += &wrap(&self.summary(), "");
-        }
-        for input in &self.inputs {
-            text += &describe_input(input, out.quiet(), out);
-        }
+    pub fn origin(&self, view: ReportView) -> Document {
+        let warnings = self.warnings.iter();
+        let mut text: Document = warnings.map(|warning| note("warning:", warning)).collect();
+        text += (!view.is_quiet).then(|| wide_paragraph(self.summary()));
+        let inputs = self.inputs.iter().map(|input| describe_input(input, view));
+        text += inputs
+            .collect::<Document>()
+            .folded("The settings of each input");
 
-        if !out.quiet() && !self.assumptions.is_empty() {
-            text += &format!(
-                "\nAssumed:\n{}",
-                bullets(&self.open_assumptions(out.verbose()))
-            );
+        if !view.is_quiet {
+            let name = (gap() + line("Assumed:")).only_in_terminal();
+            let assumptions = bullets(&self.open_assumptions(view.is_verbose)).below(name);
+            text += assumptions.folded(count(self.assumptions.len() as u64, "assumption"));
         }
-        let caveats = self.caveats();
-        if !self.drills.is_empty() && !caveats.is_empty() {
-            text += "\nNotes:\n";
-        }
-        text += &bullets(&caveats);
-
-        if !out.quiet() {
-            text += &self.next_steps();
-        }
-        text
+        let name = (!self.drills.is_empty()).then(|| gap() + line("Notes:"));
+        text + bullets(&self.caveats()).below(Document::from(name).only_in_terminal())
     }
 
-    pub(super) fn next_steps(&self) -> String {
-        let mut text = String::new();
+    pub fn next_steps(&self) -> Document {
+        let mut text = Document::default();
         if self.scenario["known_problems"].is_array() && self.drills.is_empty() {
-            text +=
-                "\nEvery run is inconclusive until the scenario's \"known_problems\" are fixed.\n";
+            text += gap()
+                + line(
+                    "Every run is inconclusive until the scenario's \"known_problems\" are fixed.",
+                );
         }
 
         let is_untried = self.drills.is_empty() && self.plan.describe_known_problems().is_none();
-        let needs_real_servers = if is_untried {
-            why_real_servers(&self.plan)
-        } else {
-            None
-        };
-        if let Some(reason) = &needs_real_servers {
-            text += &format!(
-                "\n{}",
-                wrap(
-                    &format!("Only real servers can run this drill, because {reason}."),
-                    ""
-                )
-            );
+        let mut server = "";
+        if is_untried && let Some(reason) = why_real_servers(&self.plan) {
+            text += gap()
+                + wide_paragraph(format!(
+                    "Only real servers can run this drill, because {reason}."
+                ));
+            server = " --server valkey-server";
         }
 
         if let Some(instructions) = &self.script_instructions {
-            text += instructions;
+            text += lines(instructions);
         } else if let Some(file) = &self.file {
-            let server = needs_real_servers
-                .as_ref()
-                .map_or("", |_| " --server valkey-server");
             let file = format!("{}{server}", shell_path(file));
-            text += &format!("\nNext:\n  rebound run {file}\n  rebound compare {file} --suggest\n");
+            let commands = command(format!("rebound run {file}"))
+                + command(format!("rebound compare {file} --suggest"));
+            text += gap() + line("Next:") + commands.indented(2);
         } else if self.drills.is_empty() {
-            text += "\nFor the deployment's risks, pass the same inputs to `rebound drill`.\n";
+            text += gap()
+                + line("For the deployment's risks, pass the same inputs to `rebound drill`.");
         }
         text
     }
 }
 
-fn note(label: &str, text: &str) -> String {
-    labelled(label, NOTE_COLUMN, &escape(text))
+fn note(label: &str, text: &str) -> Document {
+    document::labelled(label, NOTE_COLUMN, wide_paragraph(escape(text)))
 }
 
 fn paragraphs(texts: &[String]) -> Document {
@@ -290,9 +251,7 @@ fn paragraphs(texts: &[String]) -> Document {
         .collect()
 }
 
-fn bullets(items: &[String]) -> String {
-    items
-        .iter()
-        .map(|item| labelled("  -", 4, &escape(item)))
-        .collect()
+fn bullets(items: &[String]) -> Document {
+    let bullet = |item: &String| wide_paragraph(escape(item)).item(ListMarker::Dash);
+    items.iter().map(bullet).collect()
 }

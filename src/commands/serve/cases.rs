@@ -8,7 +8,7 @@ use rebound_sim::results::{CheckId, RunReport};
 use crate::render::ci::{
     CiAssertionKind, CiCase, CiCaseStatus, CiReport, Reproducer, SourceLocation,
 };
-use crate::render::text::format::{RunOrSweepMetrics, count, figure_rows, judged_checks};
+use crate::render::text::format::{count, judged_checks};
 
 /// Adds the cases of the session's run. Each case that did not pass gets a reproducer.
 pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) {
@@ -17,7 +17,6 @@ pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) 
         "{} under {}, with real clients: {verdict}",
         report.scenario, report.version
     );
-    ci_report.details = figure_rows(true, &RunOrSweepMetrics::of_run(report));
 
     let place = SourceLocation::of(&run.plan.path);
     let base = CiCase::pending(

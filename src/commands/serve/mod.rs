@@ -30,11 +30,13 @@ use crate::arguments::{ModelOrServerArguments, RunArguments, register_secrets_of
 use crate::commands::replay;
 use crate::exit::{Exit, Failure};
 use crate::interrupts;
-use crate::output::Output;
+use crate::output::{Output, ReportView};
 use crate::render::ci::CiReport;
+use crate::render::document::heading;
 use crate::render::report;
 use crate::render::text::format::counts;
 use crate::render::text::run;
+use crate::render::text::summary::OneScreenReport;
 use crate::writer::{self, OutputKind};
 
 /// Arguments of `rebound serve`.
@@ -263,10 +265,6 @@ Failure::new(Exit::Nondeterminism, message)
     case.reproduce(&run)?;
 
     cases::add(ci_report, &case, &run);
-    if arguments.formats.has_page() {
-        let document = report::of_run(&case)?;
-        ci_report.page = Some(Box::new(move || report::page(&document, &[])));
-    }
 
     let report = ServeReport {
         schema: "rebound.serve/1",
@@ -278,20 +276,38 @@ Failure::new(Exit::Nondeterminism, message)
         turned_away: served.turned_away,
         late_ns: served.late.as_nanos(),
     };
+    let replay = match record {
+        Some(_) => case.replay(),
+        None => "With --record FILE, `rebound replay FILE` prints the events.".to_owned(),
+    };
+    let context = run::RunOutputExtras {
+        replay: &replay,
+        more: text::wire(&report),
+        verified: true,
+        ..Default::default()
+    };
+
+    let mut summary = OneScreenReport::default();
+    run::add_causes(
+        &mut summary,
+        ReportView::SUMMARY.brief(),
+        &report.run,
+        &context,
+    );
+    run::add_figures(&mut summary, ReportView::SUMMARY, &report.run, &context);
+    ci_report.document = summary.whole();
+    if arguments.formats.has_page() {
+        let document = report::of_run(&case)?;
+        let mut page = report::unfinished_page(&document, &[]);
+        page.body += heading("Real clients") + context.more.clone();
+        let page = report::finish(&document, page);
+        ci_report.page = Some(Box::new(move || page.clone()));
+    }
+
     if out.json_wanted() {
         out.json_line(&report)?;
     } else {
-        let replay = match record {
-            Some(_) => case.replay(),
-            None => "With --record FILE, `rebound replay FILE` prints the events.".to_owned(),
-        };
         let gap = if out.quiet() { "" } else { "\n" };
-        let context = run::RunOutputExtras {
-            replay: &replay,
-            more: &text::wire(&report),
-            verified: true,
-            ..Default::default()
-        };
         let text = run::document(out.view(), &report.run, &context).text(out.view());
         out.text(&format!("{gap}{text}"))?;
     }

@@ -3,7 +3,8 @@
 use rebound_serve::{RealClientStats, ServerAddresses};
 
 use super::ServeReport;
-use crate::render::text::format::{count, counts, grouped, row, short_span, wrap, wrapped_row};
+use crate::render::document::{Document, fact, gap, wide_paragraph};
+use crate::render::text::format::{count, counts, grouped, row, short_span, wrap};
 
 /// The lag behind the wall clock from which the output mentions it.
 const LATE_NS: u64 = 100_000_000;
@@ -28,28 +29,28 @@ pub fn addresses(title: &str, addresses: &ServerAddresses) -> String {
 }
 
 /// Describes each client's traffic, and anything that limits the verdict.
-pub fn wire(report: &ServeReport) -> String {
-    let mut text = "\n".to_owned();
+pub fn wire(report: &ServeReport) -> Document {
+    let mut text = gap();
     for client in &report.wire.clients {
-        text += &wrap(&describe_client(client), "  ");
+        text += wide_paragraph(describe_client(client)).indented(2);
     }
 
     if !report.wire.unknown_commands.is_empty() {
-        text += &wrapped_row("unknown", &counts(&report.wire.unknown_commands));
+        text += fact("unknown", counts(&report.wire.unknown_commands));
     }
     if report.wire.keys_not_judged > 0 {
         let keys = count(report.wire.keys_not_judged as u64, "key");
         let why = format!("reads of {keys} written by commands other than plain SET, DEL or INCR");
-        text += &wrapped_row("not judged", &why);
+        text += fact("not judged", why);
     }
     if report.turned_away > 0 {
         let many = count(report.turned_away, "connection");
-        text += &wrapped_row("refused", &format!("{many}, above --max-connections"));
+        text += fact("refused", format!("{many}, above --max-connections"));
     }
     if report.late_ns >= LATE_NS {
         let late = short_span(report.late_ns);
         let why = format!("the servers were up to {late} behind the clock; try a lower --pace");
-        text += &wrapped_row("late", &why);
+        text += fact("late", why);
     }
     text
 }

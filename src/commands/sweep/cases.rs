@@ -42,8 +42,7 @@ pub fn add(
     figures(finished).add_to(&mut layout, view);
     let details = layout.render(view);
 
-    ci_report.opening = model_note(&finished.report.model) + opening.clone();
-    ci_report.details = details.clone();
+    ci_report.document = model_note(&finished.report.model) + opening.clone() + details.clone();
     let report = finished.report.clone();
     ci_report.page = Some(Box::new(move || {
         sweep_page(&report, opening.clone(), details.clone())

@@ -115,7 +115,7 @@ fn add_cases(ci_report: &mut CiReport, report: &OnRequestReport) {
     let table = words::table(report, false);
     let notes = words::notes(report);
     ci_report.recipes.clone_from(&report.recipes);
-    ci_report.opening = words::body(ReportView::SUMMARY.brief(), report);
+    ci_report.document = words::body(ReportView::SUMMARY.brief(), report);
 
     let case = |failover, test: Option<&str>, verdict: Verdict| CiCase {
         scenario: escape(test.unwrap_or(&report.program.command)),

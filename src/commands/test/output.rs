@@ -68,7 +68,7 @@ fn record_runs(report: &TestReport) {
 fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
     ci_report.series = format!("rebound test {}", report.deployment());
     ci_report.heading = suite::verdict_line(report).plain();
-    ci_report.opening = report::suite::body(ReportView::SUMMARY, report);
+    ci_report.document = report::suite::body(ReportView::SUMMARY, report);
 
     for program in &report.programs {
         let rows = suite::program_table(report, program, ExplanationDetail::Full).rows;

@@ -5,7 +5,7 @@ mod remedies;
 pub mod rules;
 
 use std::collections::BTreeMap;
-use std::iter::{once, repeat_n};
+use std::iter::once;
 
 use clap::Args;
 use itertools::Itertools;
@@ -19,10 +19,10 @@ use self::rules::{CLUSTER, CLUSTER_NOTES, REDIS, REMEDIED, STANDALONE, VersionRu
 use crate::arguments::version_named;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
+use crate::render::document::{Table, gap, wide_paragraph};
 use crate::render::text::format::{faint, labelled, name_with_aliases, wrap};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
-use crate::render::text::width;
 
 /// Arguments of `rebound versions`.
 #[derive(Args)]
@@ -241,9 +241,9 @@ fn render_table(out: &Output, versions: &[&Behaviour]) -> String {
             let index = behaviour.gates.iter().position(|other| *other == gate);
             index.map_or("-".to_owned(), |index| (index + 1).to_string())
         });
-        standalone.push(once(gate.name().to_owned()).chain(positions));
+        standalone.row(once(gate.name().to_owned()).chain(positions));
     }
-    standalone.push([""]);
+    standalone.row([""]);
 
     // Each distinct set of cluster rules is listed under its last version, and each distinct set
     // of Redis rules under its first.
@@ -260,16 +260,9 @@ fn render_table(out: &Output, versions: &[&Behaviour]) -> String {
         }
     }
 
-    let section = |heading: &str,
-                   mut table: AlignedTable,
-                   rules: &[VersionRuleRow],
-                   columns: &[&Behaviour]| {
-        push_rules(&mut table, rules, columns);
-        format!(
-            "{}\n{}",
-            wrap(heading, ""),
-            table.render_split(out.view(), width::text())
-        )
+    let section = |heading: &str, mut table: Table, rules, columns: &[&Behaviour]| {
+        rule_rows(rules, columns).for_each(|cells| table.row(cells));
+        (wide_paragraph(heading) + gap() + table).text(out.view())
     };
     let mut sections = vec![
         section(
@@ -297,16 +290,17 @@ fn render_table(out: &Output, versions: &[&Behaviour]) -> String {
 }
 
 /// Returns a table with a header that names each behaviour.
-fn new_table(versions: &[&Behaviour]) -> AlignedTable {
-    let mut table = AlignedTable::new(0, repeat_n(Left, 1 + versions.len()));
-    table.push(once("").chain(versions.iter().map(|b| b.name)));
-    table
+fn new_table(versions: &[&Behaviour]) -> Table {
+    let table = Table::new("Rules").compact().text("");
+    table.texts(versions.iter().map(|version| version.name))
 }
 
-fn push_rules(table: &mut AlignedTable, rules: &[VersionRuleRow], versions: &[&Behaviour]) {
-    for rule in rules {
-        table.push(once(rule.label).chain(versions.iter().map(|b| rule.display(b))));
-    }
+fn rule_rows(
+    rules: &[VersionRuleRow],
+    versions: &[&Behaviour],
+) -> impl Iterator<Item = impl Iterator<Item = &'static str>> {
+    let rules = rules.iter();
+    rules.map(|rule| once(rule.label).chain(versions.iter().map(|version| rule.display(version))))
 }
 
 fn description(out: &Output, version: &Behaviour) -> String {
@@ -334,7 +328,7 @@ fn render_detail(out: &Output, version: &Behaviour) -> String {
     let list = |groups: &[&[VersionRuleRow]]| {
         let mut table = AlignedTable::new(2, [Left, Left]);
         for rules in groups {
-            push_rules(&mut table, rules, &[version]);
+            rule_rows(rules, &[version]).for_each(|cells| table.push(cells));
         }
         table.render()
     };

@@ -7,7 +7,7 @@ use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_recipes::RecipeExcerpt;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::escape;
-use strum::{IntoStaticStr, VariantArray};
+use strum::IntoStaticStr;
 
 use super::explanation::{FindingExplanation, Reproducer};
 use super::location::SourceLocation;
@@ -29,9 +29,8 @@ pub struct CiReport {
     pub series: String,
     /// The overall result, on one line.
     pub heading: String,
-    /// The parts of the summary that precede and follow its list of problems.
-    pub opening: Document,
-    pub details: Document,
+    /// The result below its title, for the summary. It is empty until there is a result.
+    pub document: Document,
     /// The client recipes to which remedies refer.
     pub recipes: Vec<RecipeExcerpt>,
     /// The cases, in the command's order.
@@ -173,7 +172,7 @@ pub enum CiAssertionKind {
 }
 
 /// The result of a case.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr, VariantArray)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
 pub enum CiCaseStatus {
     Passed,

@@ -4,28 +4,31 @@ use std::ops::Range;
 
 use rebound_sim::client::ClientId;
 use rebound_sim::results::RunReport;
-use rebound_view::diagram::{ArrowStyle, DiagramRow, DiagramRowContent, SequenceDiagram};
+use rebound_view::diagram::{
+    ArrowStyle, DiagramRow, DiagramRowContent, HostStatus, SequenceDiagram,
+};
 
 /// The number of rows that a page shows without scrolling, even if some have several lines.
 const VISIBLE_ROWS: usize = 8;
 
-/// The number of rows that lead up to the first redirect.
-const LEADING_ROWS: usize = 4;
+/// The number of rows that lead up to the explained command, and that follow a promotion.
+const CONTEXT_ROWS: usize = 4;
 
-/// Returns the row at which the story of `client` opens, so that its first redirect is in view.
+/// Returns the row at which the story of `client` opens, so that the explained command is in view.
 pub fn opening_row(
     diagram: &SequenceDiagram,
     client: Option<ClientId>,
     report: &RunReport,
 ) -> usize {
-    match first_redirect(diagram, client, report) {
-        Some(row) if row >= VISIBLE_ROWS => row - LEADING_ROWS,
+    match explained_row(diagram, client, report) {
+        Some(row) if row >= VISIBLE_ROWS => row - CONTEXT_ROWS,
         Some(_) | None => 0,
     }
 }
 
-/// Returns the row of the first redirect, unless the story is about another kind of finding.
-fn first_redirect(
+/// Returns the row at which the command of the worst finding first goes wrong, or the first redirect
+/// of a run without findings.
+fn explained_row(
     diagram: &SequenceDiagram,
     client: Option<ClientId>,
     report: &RunReport,
@@ -35,16 +38,40 @@ fn first_redirect(
         return rows.position(|row| is_redirect(diagram, row));
     }
 
-    let mut findings = report.worst_first();
-    findings.retain(|finding| finding.client_id() == client);
-    if findings.first()?.chain.is_empty() {
-        return None;
-    }
-
-    // A harmless redirect can come long before, such as a MOVED when the client starts.
-    let first_hops = findings.iter().filter_map(|finding| finding.chain.first());
-    let since_ns = first_hops.map(|hop| hop.at_ns).min()?;
+    let mut findings = report.worst_first().into_iter();
+    let finding = findings.find(|finding| finding.client_id() == client)?;
+    let since_ns = match finding.chain.first() {
+        Some(hop) => hop.at_ns,
+        None => {
+            let command = finding.command.as_ref()?;
+            let number = &command[command.rfind(" #")?..];
+            let mut arrows = diagram.arrows.iter();
+            arrows
+                .find(|arrow| arrow.label.ends_with(number))?
+                .sent
+                .nanos()
+        }
+    };
     rows.position(|row| row.at.nanos() >= since_ns)
+}
+
+/// Returns at most `limit` rows that end with the run's first promotion, if it follows row `after`.
+pub fn failover_rows(
+    diagram: &SequenceDiagram,
+    after: usize,
+    limit: usize,
+) -> Option<Range<usize>> {
+    let changes = diagram
+        .columns
+        .iter()
+        .flat_map(|column| column.lives.windows(2));
+    let promotions = changes.filter_map(|pair| match *pair {
+        [(_, HostStatus::Replica), (row, HostStatus::Primary)] => Some(row),
+        _ => None,
+    });
+    let promotion = promotions.min().filter(|row| *row >= after)?;
+    let end = diagram.rows.len().min(promotion + CONTEXT_ROWS);
+    Some(after.max(end.saturating_sub(limit))..end)
 }
 
 fn is_redirect(diagram: &SequenceDiagram, row: &DiagramRow) -> bool {

@@ -86,6 +86,8 @@ pub struct StoryDiagram {
     pub main: String,
     /// The start of the run, if `main` opens later.
     pub earlier: Option<String>,
+    /// The rows that lead to the promotion, if `main` ends before it.
+    pub failover: Option<String>,
 }
 
 /// The row limit of each diagram of a story. The timeline shows the rest.
@@ -112,6 +114,7 @@ pub fn story(
         client: client.map(|client| case.names().client(client)),
         main: render(start..diagram.rows.len()),
         earlier: (start > 0).then(|| render(0..start)),
+        failover: excerpt::failover_rows(&diagram, start + STORY_ROWS, STORY_ROWS).map(render),
     })
 }
 

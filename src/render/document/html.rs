@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use rebound_sim::scenario::escape;
 
 use super::rich_text::split_at_code;
-use super::{Block, Cell, Document, HeadingLevel, RichText, Table};
+use super::{Block, Cell, Document, HeadingLevel, ListMarker, RichText, Table};
 use crate::output::{Style, sanitize};
 use crate::render::text::table::TextAlign;
 
@@ -46,7 +46,9 @@ impl HtmlWriter {
                 @let body = html! { @for block in alike { (self.block(block)) } };
                 @if matches!(alike[0], Block::Fact { .. }) {
                     dl.facts { (body) } "\n"
-                } @else if matches!(alike[0], Block::Item(_)) {
+                } @else if matches!(alike[0], Block::Item(ListMarker::Number(_), _)) {
+                    ol { (body) } "\n"
+                } @else if matches!(alike[0], Block::Item(..)) {
                     ul { (body) } "\n"
                 } @else {
                     (body)
@@ -77,11 +79,13 @@ impl HtmlWriter {
                 }
                 "\n"
             },
-            Block::Lines(text) => html! { pre.quotation { (sanitize::lines(text, &[])) } "\n" },
+            Block::Lines(text) | Block::Script(text) => {
+                html! { pre.quotation { (sanitize::lines(text, &[])) } "\n" }
+            }
             Block::Fact { label, value, .. } => html! {
                 dt { (escape(label.plain().trim())) } dd { (self.document(value)) }
             },
-            Block::Item(body) => html! { li { (self.document(body)) } },
+            Block::Item(_, body) => html! { li { (self.document(body)) } },
             Block::Table(table) => table.html(),
             Block::Figure(markup) => html! { (markup) "\n" },
             Block::Folded(summary, body) => html! {
@@ -160,7 +164,7 @@ fn styled(style: Option<Style>, words: Markup) -> Markup {
 
 impl Table {
     /// Renders it in a region that scrolls, which must be reachable by keyboard and have a name.
-    pub fn html(&self) -> Markup {
+    fn html(&self) -> Markup {
         let class = |column: usize| {
             let is_number = matches!(self.columns.get(column), Some((_, TextAlign::Right)));
             is_number.then_some("number")
@@ -180,7 +184,9 @@ impl Table {
                     } }
                     tbody { @for row in &self.rows {
                         "\n" tr { @for (column, cell) in row.iter().enumerate() {
-                            @if column == 0 {
+                            @if row.len() == 1 {
+                                th colspan=(self.columns.len()) { (cell.html()) }
+                            } @else if column == 0 {
                                 th scope="row" class=[class(0)] data-key=[cell.key] { (cell.html()) }
                             } @else {
                                 td class=[class(column)] data-key=[cell.key] { (cell.html()) }

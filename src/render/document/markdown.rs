@@ -4,7 +4,7 @@ use itertools::Itertools;
 use rebound_sim::scenario::{self, truncate};
 
 use super::rich_text::split_at_code;
-use super::{Block, Cell, Document, HeadingLevel, RichText, Table};
+use super::{Block, Cell, Document, HeadingLevel, ListMarker, RichText, Table};
 use crate::output::{Style, sanitize};
 use crate::render::text::table::TextAlign;
 
@@ -24,7 +24,7 @@ impl Document {
         let mut is_in_list = false;
         for block in self.flattened() {
             let written = write(block);
-            let is_item = matches!(block, Block::Fact { .. } | Block::Item(_));
+            let is_item = matches!(block, Block::Fact { .. } | Block::Item(..));
             let continues_list = is_item && is_in_list;
             if !written.is_empty() && !continues_list {
                 text.push('\n');
@@ -52,11 +52,13 @@ fn write(block: &Block) -> String {
         Block::Paragraph(text, _) => spans(text) + "\n",
         Block::Command(text) => fenced("console", &scenario::escape(text)),
         Block::Lines(text) => fenced("text", sanitize::lines(text, &[]).trim_end()),
+        Block::Script(text) => fenced("sh", &sanitize::lines(text, &["\r"])),
         Block::Fact { label, value, .. } => match label.plain().trim().trim_end_matches(':') {
-            "" => list_item("", value),
-            label => list_item(&format!("**{}:** ", escape(label)), value),
+            "" => list_item("-", "", value),
+            label => list_item("-", &format!("**{}:** ", escape(label)), value),
         },
-        Block::Item(body) => list_item("", body),
+        Block::Item(ListMarker::Number(number), body) => list_item(&format!("{number}."), "", body),
+        Block::Item(ListMarker::Plain | ListMarker::Dash, body) => list_item("-", "", body),
         Block::Table(table) => table.markdown(),
         Block::Folded(summary, body) => format!(
             "<details><summary>{}</summary>\n{}\n</details>\n",
@@ -67,13 +69,13 @@ fn write(block: &Block) -> String {
     }
 }
 
-fn list_item(label: &str, body: &Document) -> String {
-    let text = body.markdown().replace('\n', "\n  ");
+fn list_item(marker: &str, label: &str, body: &Document) -> String {
+    let text = textwrap::indent(&body.markdown(), &" ".repeat(marker.len() + 1));
     // Only a paragraph can share its line with the label.
     if matches!(body.flattened().first(), Some(Block::Paragraph(..))) {
-        format!("- {label}{}\n", text.trim())
+        format!("{marker} {label}{}\n", text.trim())
     } else {
-        format!("- {}{}\n", label.trim_end(), text.trim_end())
+        format!("{marker} {}{}\n", label.trim_end(), text.trim_end())
     }
 }
 
@@ -81,7 +83,9 @@ fn spans(text: &RichText) -> String {
     let spans = text.0.iter().map(|span| match span.style {
         None | Some(Style::Faint) => paragraph(&span.words),
         Some(Style::Bold | Style::Good | Style::Bad | Style::Warning) => {
-            format!("**{}**", paragraph(&span.words))
+            // A space before the closing mark would void it.
+            let (words, padding) = span.words.split_at(span.words.trim_end().len());
+            format!("**{}**{padding}", paragraph(words))
         }
     });
     spans.collect()
@@ -136,26 +140,15 @@ fn escape_markup(text: &str) -> String {
     escaped
 }
 
-/// Like [`escape`], for a longer text in which a name or a setting in backticks stays code.
+/// Like [`escape`], for a longer text in which words in backticks stay code. Outside a table, a code
+/// span shows every character as it is.
 fn paragraph(text: &str) -> String {
-    with_code(text, |char| {
-        char.is_alphanumeric() || "-_. =:,/%+".contains(char)
-    })
-}
-
-/// Like [`paragraph`], for a file that is also read as plain text, and whose commands are pasted.
-/// Outside a table, a code span shows every character as it is.
-pub fn readable_paragraph(text: &str) -> String {
-    with_code(text, |_| true)
-}
-
-fn with_code(text: &str, may_be_code: fn(char) -> bool) -> String {
     let text = truncate(&scenario::escape(text), MAX_PARAGRAPH_CHARS);
     let mut markdown = String::new();
     let mut rest = text.as_str();
     while let Some([plain, code, more]) = split_at_code(rest) {
         // Two spans without a gap would pair their backticks differently.
-        let is_inert = code.chars().all(may_be_code) && !more.starts_with('`');
+        let is_inert = !more.starts_with('`');
         let span = format!("`{code}`");
         markdown += &escape_markup(plain);
         markdown += &if is_inert { span } else { escape_markup(&span) };
@@ -165,7 +158,7 @@ fn with_code(text: &str, may_be_code: fn(char) -> bool) -> String {
 }
 
 /// Returns a code block whose fence is longer than any run of backticks in `text`.
-pub fn fenced(language: &str, text: &str) -> String {
+fn fenced(language: &str, text: &str) -> String {
     let mut fence = "```".to_owned();
     while text.contains(&fence) {
         fence.push('`');
@@ -178,11 +171,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_names_stay_code() {
-        assert_eq!(
-            paragraph("`x' on `a_1`, `<b>`"),
-            "\\`x' on `a_1`, \\`&lt;b&gt;\\`"
-        );
+    fn only_paired_backticks_stay_code() {
+        assert_eq!(paragraph("`x' on `a_1`, `<b>`"), "\\`x' on `a_1`, `<b>`");
     }
 
     #[test]

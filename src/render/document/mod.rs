@@ -4,8 +4,9 @@
 //! A document has the words, the figures and their order. A writer only escapes them and lays them
 //! out. Widths, indentation and gaps matter only to a terminal.
 
+mod columns;
 pub mod html;
-pub mod markdown;
+mod markdown;
 mod rich_text;
 mod table;
 mod terminal;
@@ -32,12 +33,13 @@ enum Block {
     Paragraph(RichText, Wrapping),
     Command(String),
     Lines(String),
+    Script(String),
     Fact {
         label: RichText,
         column: usize,
         value: Document,
     },
-    Item(Document),
+    Item(ListMarker, Document),
     Table(Table),
     Figure(Markup),
     Indented(usize, Document),
@@ -54,6 +56,15 @@ enum HeadingLevel {
     Title,
     Section,
     Subsection,
+}
+
+/// The mark before an item of a list.
+#[derive(Copy, Clone)]
+pub enum ListMarker {
+    /// A terminal prints a hanging indent instead.
+    Plain,
+    Dash,
+    Number(usize),
 }
 
 /// The column at which a terminal breaks a paragraph.
@@ -105,8 +116,8 @@ pub fn paragraphs(texts: impl IntoIterator<Item: Into<RichText>>) -> Document {
 
 /// A list with an item for each of `texts`.
 pub fn list(texts: impl IntoIterator<Item: Into<RichText>>) -> Document {
-    let items = texts.into_iter().map(|text| paragraph(text).item());
-    items.collect()
+    let items = texts.into_iter().map(|text| paragraph(text));
+    items.map(|body| body.item(ListMarker::Plain)).collect()
 }
 
 pub fn warning(text: &str) -> Document {
@@ -127,6 +138,11 @@ pub fn next_command(words: impl Into<RichText>, text: impl Into<String>) -> Docu
 pub fn lines(text: impl Into<String>) -> Document {
     let text = text.into();
     (!text.is_empty()).then(|| Block::Lines(text).into()).into()
+}
+
+/// Lines for a shell, which Markdown keeps byte for byte.
+pub fn script(text: &str) -> Document {
+    Block::Script(text.trim_end_matches('\n').to_owned()).into()
 }
 
 /// A labelled value, which a terminal prints from `column` on.
@@ -166,8 +182,8 @@ impl Document {
     }
 
     /// Makes it an item of a list.
-    pub fn item(self) -> Document {
-        self.enclose(Block::Item)
+    pub fn item(self, marker: ListMarker) -> Document {
+        self.enclose(|body| Block::Item(marker, body))
     }
 
     pub fn indented(self, columns: usize) -> Document {
@@ -284,7 +300,7 @@ mod tests {
 
         assert_eq!(
             document.text(ReportView::SUMMARY),
-            "T\\n<i>\n`a` was <i>\n  lost         3 writes\n  name      n\n  <i>|  1,234\n\
+            "T\\n<i>\n`a` was <i>\n  lost         3 writes\nname      n\n<i>|  1,234\n\
              Next:\nrebound run '<i>'\nsee --verbose\n"
         );
         assert_eq!(

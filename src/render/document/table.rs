@@ -1,4 +1,5 @@
-//! The table of a document. The first cell of each row names that row.
+//! The table of a document. The first cell of each row names that row, and a row of one cell
+//! names the rows below it.
 
 use super::RichText;
 use crate::render::text::format::grouped;
@@ -8,9 +9,10 @@ use crate::render::text::table::TextAlign;
 pub struct Table {
     /// The name by which a page introduces the table.
     pub(super) caption: String,
-    pub columns: Vec<(String, TextAlign)>,
+    pub(super) columns: Vec<(String, TextAlign)>,
     pub rows: Vec<Vec<Cell>>,
     pub(super) class: Option<&'static str>,
+    pub(super) is_compact: bool,
 }
 
 #[derive(Clone, Default)]
@@ -106,7 +108,18 @@ impl Table {
         self
     }
 
+    /// Keeps it as narrow as prose, even without a terminal. Each word of a head gets a line.
+    pub fn compact(mut self) -> Table {
+        self.is_compact = true;
+        self
+    }
+
+    /// Adds a row. Missing cells are empty.
     pub fn row(&mut self, cells: impl IntoIterator<Item: Into<Cell>>) {
-        self.rows.push(cells.into_iter().map(Into::into).collect());
+        let mut row: Vec<Cell> = cells.into_iter().map(Into::into).collect();
+        if row.len() > 1 {
+            row.resize_with(self.columns.len(), Cell::default);
+        }
+        self.rows.push(row);
     }
 }

@@ -1,12 +1,12 @@
 //! The writer of documents for a terminal.
 
-use itertools::Itertools;
 use rebound_sim::scenario::escape;
 
-use super::{Block, Cell, Document, RichText, Table, Wrapping};
+use super::columns::TableLayout;
+use super::{Block, Document, ListMarker, RichText, Wrapping};
 use crate::output::ReportView;
 use crate::render::text::format::wrap_to;
-use crate::render::text::table::{AlignedTable, TextAlign};
+use crate::render::text::table::TextAlign;
 use crate::render::text::width;
 
 impl Document {
@@ -24,6 +24,12 @@ fn write(block: &Block, view: ReportView, indent: usize) -> String {
     let margin = " ".repeat(indent);
     let wrap =
         |text: &RichText, columns| wrap_to(&text.paint(view, str::to_owned), &margin, columns);
+    let beside = |label: &str, column, value: &Document| {
+        let label = TextAlign::Left.pad(label, column);
+        let value = value.indented_text(view, indent + column);
+        let value = value.strip_prefix(&" ".repeat(indent + column));
+        format!("{margin}{label}{}", value.unwrap_or("\n"))
+    };
 
     match block {
         Block::Gap => "\n".to_owned(),
@@ -33,7 +39,7 @@ fn write(block: &Block, view: ReportView, indent: usize) -> String {
         Block::Paragraph(text, Wrapping::Narrow) => wrap(text, width::narrow()),
         Block::Paragraph(text, Wrapping::Wide) => wrap(text, width::text()),
         Block::Command(text) => format!("{margin}{}\n", escape(text)),
-        Block::Lines(text) => {
+        Block::Lines(text) | Block::Script(text) => {
             let lines = text.lines().map(|line| match line {
                 "" => "\n".to_owned(),
                 _ => format!("{margin}{line}\n"),
@@ -44,18 +50,14 @@ fn write(block: &Block, view: ReportView, indent: usize) -> String {
             label,
             column,
             value,
-        } => {
-            let label = TextAlign::Left.pad(&label.one_line(view), *column);
-            let value = value.indented_text(view, indent + column);
-            let value = value.strip_prefix(&" ".repeat(indent + column));
-            format!("{margin}{label}{}", value.unwrap_or("\n"))
-        }
+        } => beside(&label.one_line(view), *column, value),
+        Block::Item(ListMarker::Dash, body) => beside("  -", 4, body),
+        Block::Item(ListMarker::Number(number), body) => beside(&format!("{number}."), 4, body),
         // Cutting two spaces from the first line gives a hanging indent.
-        Block::Item(body) => body.indented_text(view, indent + 4).replacen("  ", "", 1),
-        Block::Table(table) => {
-            let aligned = table.aligned(view, indent + 2);
-            aligned.render_split(view, width::table())
+        Block::Item(ListMarker::Plain, body) => {
+            body.indented_text(view, indent + 4).replacen("  ", "", 1)
         }
+        Block::Table(table) => TableLayout::new(table, view, indent).render(),
         Block::Figure(_) => String::new(),
         Block::Indented(columns, body) => body.indented_text(view, indent + columns),
         Block::Folded(_, body)
@@ -66,7 +68,7 @@ fn write(block: &Block, view: ReportView, indent: usize) -> String {
 
 impl RichText {
     /// Returns it in its colours, with its control characters escaped.
-    pub fn one_line(&self, view: ReportView) -> String {
+    pub(super) fn one_line(&self, view: ReportView) -> String {
         self.paint(view, escape)
     }
 
@@ -76,19 +78,5 @@ impl RichText {
             None => prepare(&span.words),
         });
         spans.collect()
-    }
-}
-
-impl Table {
-    /// Returns its head and its rows in aligned columns.
-    pub fn aligned(&self, view: ReportView, indent: usize) -> AlignedTable {
-        let mut aligned = AlignedTable::new(indent, self.columns.iter().map(|(_, align)| *align));
-        aligned.push(self.columns.iter().map(|(head, _)| escape(head)));
-
-        let text = |cell: &Cell| cell.lines.iter().map(|line| line.one_line(view)).join(", ");
-        for row in &self.rows {
-            aligned.push(row.iter().map(text));
-        }
-        aligned
     }
 }

@@ -1,4 +1,4 @@
-//! The page of `rebound check`: the terminal's items, the worst first, and a table of all.
+//! The page and the summary of `rebound check`: the terminal's items, the worst first, and a table of all.
 
 use itertools::Itertools;
 use rebound_batch::check::CheckReport;
@@ -14,7 +14,14 @@ use crate::render::text::keep_advice::KeepAdvice;
 
 /// A stored result has no `advice`.
 pub fn page(report: &CheckReport, advice: &[Option<KeepAdvice>]) -> HtmlPage {
-    let view = ReportView::PAGE;
+    let (verdict, word) = check::verdict(report);
+    let mut opening = title(RichText::from("Check: ") + RichText::verdict(verdict, word));
+    opening += line(check::totals(report)).classed("answer") + shares(report);
+    html::page("Check", opening + body(ReportView::PAGE, report, advice))
+}
+
+/// Returns all that follows the totals.
+pub fn body(view: ReportView, report: &CheckReport, advice: &[Option<KeepAdvice>]) -> Document {
     let item = |index: usize| {
         check::item(
             view,
@@ -30,21 +37,17 @@ pub fn page(report: &CheckReport, advice: &[Option<KeepAdvice>]) -> HtmlPage {
     };
     let (passed, others): (Vec<usize>, Vec<usize>) = worst_first.partition(is_folded);
 
-    let (verdict, word) = check::verdict(report);
-    let mut body = title(RichText::from("Check: ") + RichText::verdict(verdict, word));
-    body += line(check::totals(report)).classed("answer") + shares(report);
-    body += check::caveats(view, report);
+    let mut body = check::caveats(view, report);
     body += others.into_iter().map(item).collect::<Document>();
     body += Document::from(check::too_few_seeds_note(report)) + check::closing(report);
     body += matrix(report);
 
     let summary = format!("{} passed", count(passed.len() as u64, "item"));
-    body += passed
+    body + passed
         .into_iter()
         .map(item)
         .collect::<Document>()
-        .folded(summary);
-    html::page("Check", body)
+        .folded(summary)
 }
 
 fn shares(report: &CheckReport) -> Document {

@@ -1,7 +1,7 @@
 //! Self-contained HTML pages for a run, a sweep, a comparison, a check or an audit, and their index.
 
 pub mod benchmark;
-mod check;
+pub mod check;
 pub mod command_line;
 pub mod compare;
 mod document;
@@ -32,18 +32,20 @@ pub use sweep::SweepWithFix;
 /// # Errors
 /// If the model panics.
 pub fn of_run(case: &RunSpec) -> Result<ReportDocument, Failure> {
-    let whole = TimeWindow {
-        from: 0,
-        until: None,
-    };
-    Ok(ReportDocument::Run(Box::new(run::capture(case, whole)?)))
+    let run = run::capture(case, TimeWindow::WHOLE)?;
+    Ok(ReportDocument::Run(Box::new(run)))
 }
 
 /// Renders `document` as HTML. `followed` has the status of its findings relative to earlier
 /// reports.
 pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String {
+    finish(document, unfinished_page(document, followed))
+}
+
+/// Returns the page that [`finish`] completes.
+pub fn unfinished_page(document: &ReportDocument, followed: &[FindingWithStatus]) -> HtmlPage {
     let view = ReportView::PAGE;
-    let page = match document {
+    match document {
         ReportDocument::Run(report) => run::page(report, followed),
         ReportDocument::SideBySide(runs) => run::side_by_side_page(runs),
         ReportDocument::Sweep(report, fix) => sweep::stored_page(report, fix.as_deref(), followed),
@@ -59,8 +61,7 @@ pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String
             audit_document::document(view, report),
         ),
         ReportDocument::Check(report, advice) => check::page(report, advice),
-    };
-    finish(document, page)
+    }
 }
 
 /// Renders the page of a sweep, with the `causes` and the `figures` that the terminal prints.

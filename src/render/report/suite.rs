@@ -27,9 +27,5 @@ pub fn body(view: ReportView, report: &TestReport) -> Document {
 }
 
 fn details(result: &FailoverResult) -> Document {
-    let sources = "The row has the worst figures of all its runs, including any longer run that followed \
-                   an outage further. Each explanation is of the run that its command replays, and \
-                   the chart is of the run that decided the result.";
-    let chart = trial::chart(result.decisive_run.as_ref());
-    paragraph(&result.description) + chart.below(paragraph(sources).classed("note"))
+    paragraph(&result.description) + trial::chart(result.decisive_run.as_ref())
 }

@@ -1,4 +1,4 @@
-//! The table of `test`, `drill` and the benchmark on a page and in a summary.
+//! The table of `test`, `drill` and the benchmark, with its explanations.
 
 use std::cmp::Reverse;
 
@@ -45,6 +45,8 @@ pub fn table_below_causes(
 ) -> Document {
     if view.is_page() {
         return opening_rows(table, details, is_explained);
+    } else if view.is_terminal() {
+        return table.document(view) + SharedExplanation::sections(view, &table.rows);
     }
 
     let groups = SharedExplanation::group(&table.rows, |_| true);

@@ -2,13 +2,13 @@
 
 use itertools::Itertools;
 use rebound_batch::audit::{
-    AuditCoverage, AuditFinding, AuditReport, AuditVerdict, BuildStories, SourceFileCoverage,
-    SuiteCoverage,
+    AuditCoverage, AuditFinding, AuditReport, AuditVerdict, SourceFileCoverage, SuiteCoverage,
 };
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 
 use super::format::{abridged, count, counts, grouped, share};
+use crate::render::document::{Document, fact};
 
 /// The most commands, scenarios or line ranges that a row lists, unless all are wanted.
 const LISTED: usize = 12;
@@ -81,19 +81,6 @@ fn reached_changed_lines(report: &AuditReport) -> (u64, u64) {
     let files = &report.coverage.changed_lines;
     let reached = files.iter().map(|file| file.reached).sum();
     (reached, files.iter().map(|file| file.lines).sum())
-}
-
-/// The heading of the replies that differ between the builds.
-pub const CHANGED_HEADING: &str = "Changed behaviour: these replies and replicated commands differ";
-
-/// The headings of the columns of [`story_rows`].
-pub const STORY_HEADINGS: [&str; 2] = ["audited build", "baseline"];
-
-/// Returns the two builds' log lines in pairs, from where they diverge.
-pub fn story_rows(stories: &BuildStories) -> impl Iterator<Item = [&str; 2]> {
-    let sides = [&stories.server, &stories.baseline];
-    let rows = 0..sides[0].len().max(sides[1].len());
-    rows.map(move |row| sides.map(|lines| lines.get(row).map_or("", String::as_str)))
 }
 
 /// Names the builds and the seeds.
@@ -198,8 +185,8 @@ pub fn steps(finding: &AuditFinding) -> String {
     text
 }
 
-/// Returns the labelled rows that say what the audit covered. With `all`, no list is abridged.
-pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, String)> {
+/// Returns the rows that say what the audit covered. With `all`, no list is abridged.
+pub fn coverage(report: &AuditReport, all: bool) -> Document {
     let coverage = &report.coverage;
     let list = |items: &[String]| {
         let shown = if all { items.len() } else { LISTED };
@@ -207,120 +194,114 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
     };
 
     // What was run and compared.
-    let mut rows = vec![("runs", describe_runs(report))];
+    let mut rows = row("runs", describe_runs(report));
     if let Some(suite) = &coverage.suite {
-        rows.extend(suite_rows(suite, list));
+        rows += suite_rows(suite, list);
     }
     if let Some(runs) = coverage.kept_runs {
-        rows.push(("corpus", format!("{} added", count(runs, "run"))));
+        rows += row("corpus", format!("{} added", count(runs, "run")));
     }
     if let Some(replies) = coverage.compared_replies {
-        rows.push((
+        rows += row(
             "replies",
             format!("{} compared after the same inputs", grouped(replies)),
-        ));
+        );
     }
     if let Some(commands) = coverage.compared_replicated {
-        rows.push((
+        rows += row(
             "streams",
             format!("{} compared", count(commands, "replicated command")),
-        ));
+        );
     }
 
     // What the audit could not judge.
     let unjudged = coverage.judged_runs.iter().filter(|(_, runs)| **runs == 0);
     let unjudged: Vec<_> = unjudged.map(|(cause, _)| cause.clone()).collect();
     if !unjudged.is_empty() {
-        rows.push((
+        rows += row(
             "not judged",
             format!("no run met the conditions for {}", list(&unjudged)),
-        ));
+        );
     }
-    rows.push((
+    rows += row(
         "no check",
         "whether XREADGROUP, or XREAD with an ID or several keys, wakes up in time".to_owned(),
-    ));
+    );
     if !report.expected.is_empty() {
         let checks = counts(&report.expected);
         let text = format!("runs with findings that the injected faults can cause: {checks}");
-        rows.push(("expected", text));
+        rows += row("expected", text);
     }
     if let Some(why) = &coverage.first_error {
         let runs = count(coverage.errors, "run");
-        rows.push(("no result", format!("{runs}, the first because {why}")));
+        rows += row("no result", format!("{runs}, the first because {why}"));
     }
     if !coverage.skipped_scenarios.is_empty() {
         let names = list(&coverage.skipped_scenarios);
-        rows.push(("skipped", format!("a build cannot run {names}")));
+        rows += row("skipped", format!("a build cannot run {names}"));
     }
     // A symptom is masked if the baseline had already failed in another way.
     for (symptom, reason) in &report.masked {
-        rows.push((
+        rows += row(
             "masked",
             format!("{symptom} could not be compared: {reason}"),
-        ));
+        );
     }
 
     // Which inputs were sent, and which source lines they reached.
-    rows.push(("commands", describe_command_coverage(coverage, list)));
+    rows += row("commands", describe_command_coverage(coverage, list));
     if !coverage.hanging_inputs.is_empty() {
-        rows.push((
+        rows += row(
             "hangs",
             format!(
                 "not drawn, because both builds loop without end in it while writes are paused: {}",
                 list(&coverage.hanging_inputs)
             ),
-        ));
+        );
     }
     // These inputs were drawn more often, because the baseline lacks them.
     if !coverage.preferred_inputs.is_empty() {
-        rows.push(("preferred", list(&coverage.preferred_inputs)));
+        rows += row("preferred", list(&coverage.preferred_inputs));
     }
 
     for file in &coverage.changed_lines {
-        rows.push(("patch", changed_lines(file, list)));
+        rows += row("patch", changed_lines(file, list));
     }
     for file in &coverage.files {
         let reached = share(file.reached, file.lines);
         let lines = grouped(file.lines);
-        rows.push(("lines", format!("{}: {reached} of {lines}", file.path)));
+        rows += row("lines", format!("{}: {reached} of {lines}", file.path));
     }
     rows
 }
 
 /// Returns the rows that say how much of the test suite was compared.
-fn suite_rows(
-    suite: &SuiteCoverage,
-    list: impl Fn(&[String]) -> String,
-) -> Vec<(&'static str, String)> {
-    let mut rows = vec![
-        (
-            "suite",
-            format!(
-                "{} on {}; {} of its {} replies compared",
-                count(suite.tests, "test"),
-                count(suite.servers, "server"),
-                suite.compared_replies.map_or("none".to_owned(), grouped),
-                grouped(suite.replies)
-            ),
-        ),
-        (
-            "not judged",
-            "the data, slots, disks and blocked clients of the suite's own servers".to_owned(),
-        ),
-    ];
+fn suite_rows(suite: &SuiteCoverage, list: impl Fn(&[String]) -> String) -> Document {
+    let compared = format!(
+        "{} on {}; {} of its {} replies compared",
+        count(suite.tests, "test"),
+        count(suite.servers, "server"),
+        suite.compared_replies.map_or("none".to_owned(), grouped),
+        grouped(suite.replies)
+    );
+    let unjudged = "the data, slots, disks and blocked clients of the suite's own servers";
+    let mut rows = fact("suite", compared) + fact("not judged", unjudged);
 
     if !suite.varying_commands.is_empty() {
         let commands: Vec<_> = suite.varying_commands.iter().cloned().collect();
-        rows.push((
+        rows += row(
             "varying",
             format!(
                 "no change is listed for replies that reruns did not repeat or reach: {}",
                 list(&commands)
             ),
-        ));
+        );
     }
     rows
+}
+
+fn row(label: &str, value: String) -> Document {
+    fact(label, escape(&value))
 }
 
 fn describe_runs(report: &AuditReport) -> String {

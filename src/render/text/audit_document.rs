@@ -7,10 +7,7 @@ use rebound_batch::audit::{AuditFinding, AuditReport, BuildStories};
 use rebound_sim::scenario::escape;
 
 use super::audit as wording;
-use super::format::wrap_to;
 use super::summary::Abbreviations;
-use super::table::TextAlign;
-use super::width;
 use crate::output::{ReportView, Style};
 use crate::render::document::{
     Document, RichText, Table, command, fact, fact_with, heading, line, lines, subheading, title,
@@ -22,34 +19,27 @@ use crate::render::html::chart::build_figure;
 /// symptoms, and the most serious ones come first.
 const IN_FULL: usize = 3;
 
+const CHANGED_HEADING: &str = "Changed behaviour: these replies and replicated commands differ";
+
 /// Quiet output has only the verdict, its caveat and the commands that replay the regressions.
 pub fn document(view: ReportView, report: &AuditReport) -> Document {
     let headline = RichText::verdict(wording::verdict(report).0, wording::headline(report));
-    let opening =
-        title(RichText::from(wording::subject(report)) + ": " + headline) + caveat(report);
+    title(RichText::from(wording::subject(report)) + ": " + headline) + body(view, report)
+}
+
+/// Returns the caveat, the findings, the changed replies and the coverage.
+pub fn body(view: ReportView, report: &AuditReport) -> Document {
+    let mut details = Document::from(wording::caveat(report).map(wide_paragraph)).classed("caveat");
     if view.is_quiet {
         let replays = report
             .regressions
             .iter()
             .filter_map(|found| found.replay.as_ref());
-        return opening + replays.map(command).collect::<Document>();
+        return details + replays.map(command).collect::<Document>();
     }
-    opening + details(view, report, wording::sections(report))
-}
 
-pub fn caveat(report: &AuditReport) -> Document {
-    Document::from(wording::caveat(report).map(wide_paragraph)).classed("caveat")
-}
-
-/// Returns the findings of these `sections`, the changed replies and the coverage.
-pub fn details<'a>(
-    view: ReportView,
-    report: &AuditReport,
-    sections: impl Iterator<Item = (&'static str, &'a [AuditFinding])>,
-) -> Document {
-    let mut details = Document::default();
     let mut left_in_full = report.regressions.len().min(IN_FULL);
-    for (name, findings) in sections {
+    for (name, findings) in wording::sections(report) {
         details += heading(name);
         for finding in findings {
             details += describe(view, finding, left_in_full > 0 || view.is_verbose);
@@ -61,15 +51,9 @@ pub fn details<'a>(
     let examples: Document = examples
         .map(|example| wide_paragraph(escape(example)))
         .collect();
-    details += examples
-        .indented(2)
-        .below(heading(wording::CHANGED_HEADING));
+    details += examples.indented(2).below(heading(CHANGED_HEADING));
 
-    details += heading("Covered");
-    for (label, value) in wording::coverage_rows(report, view.is_verbose) {
-        details += fact(label, escape(&value));
-    }
-    details
+    details + heading("Covered") + wording::coverage(report, view.is_verbose)
 }
 
 /// Describes a finding and how to replay it. `in_full` adds its evidence.
@@ -88,7 +72,7 @@ fn describe(view: ReportView, finding: &AuditFinding, in_full: bool) -> Document
 
         let mut log = &evidence.log[..];
         if let Some(stories) = &evidence.stories {
-            text += story_table(stories).or_in_terminal(lines(side_by_side(stories)));
+            text += story_table(stories).indented(2);
             // The log is left out if the two stories already show all of it.
             let is_shown = |line| stories.server.contains(line) || stories.baseline.contains(line);
             if log.iter().all(is_shown) {
@@ -120,15 +104,16 @@ fn quote(label: &str, quoted: &[String]) -> Option<Document> {
 
 /// Returns both logs from the last line that they share, and marks the first real difference.
 fn story_table(stories: &BuildStories) -> Document {
-    let table = Table::new("The logs from where they diverge").text("line");
-    let mut table = table.texts(wording::STORY_HEADINGS);
+    let table = Table::new("The logs from where they diverge")
+        .compact()
+        .text("line");
+    let mut table = table.texts(["audited build", "baseline"]);
+    let pairs = stories.server.iter().zip_longest(&stories.baseline);
+    let rows = pairs.map(|pair| pair.map_any(String::as_str, String::as_str).or("", ""));
 
-    let differs = |[ours, theirs]: [&str; 2]| last_clause(ours) != last_clause(theirs);
-    let marked = 1 + wording::story_rows(stories)
-        .skip(1)
-        .position(differs)
-        .unwrap_or(0);
-    for (index, [ours, theirs]) in wording::story_rows(stories).enumerate() {
+    let differs = |(ours, theirs)| last_clause(ours) != last_clause(theirs);
+    let marked = 1 + rows.clone().skip(1).position(differs).unwrap_or(0);
+    for (index, (ours, theirs)) in rows.enumerate() {
         let (label, style) = match index.cmp(&marked) {
             Ordering::Less if index == 0 => ("before", None),
             Ordering::Less => ("similar", None),
@@ -146,20 +131,6 @@ fn last_clause(line: &str) -> &str {
     sentence
         .rsplit_once(": ")
         .map_or(sentence, |(_, last)| last)
-}
-
-fn side_by_side(stories: &BuildStories) -> String {
-    let column = (width::text().saturating_sub("   | ".len()) / 2).max(20);
-    let mut text = String::new();
-    for cells in std::iter::once(wording::STORY_HEADINGS).chain(wording::story_rows(stories)) {
-        let [left, right] = cells.map(|cell| wrap_to(&escape(cell), "", column));
-        for pair in left.lines().zip_longest(right.lines()) {
-            let (left, right) = pair.or("", "");
-            text += format!("  {} | {right}", TextAlign::Left.pad(left, column)).trim_end();
-            text.push('\n');
-        }
-    }
-    text
 }
 
 #[cfg(test)]

@@ -5,9 +5,11 @@ use rebound_sim::results::Owner;
 use rebound_sim::scenario::escape;
 use rebound_view::chart::{ChartBand, ChartBandKind, ChartSeries, RunChart};
 
-use super::format::{BARS, count, rate, row, short_span};
+use super::format::{count, rate, row, short_span};
 use super::width;
 use crate::render::document::VALUE_COLUMN;
+
+const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
 /// The columns right of the plots, for a note such as `max 12.3k`.
 const NOTE_COLUMNS: usize = 14;

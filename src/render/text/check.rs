@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use rebound_batch::RegressionCheckOptions;
-use rebound_batch::check::{CheckReport, RetestedSeed};
+use rebound_batch::check::{CheckReport, RULE_WITHOUT_REQUEST, RetestedSeed};
 use rebound_sim::results::{CheckOutcome, ScenarioTestKind, ScenarioTestResult, Verdict};
 use rebound_sim::scenario::escape;
 
@@ -15,9 +15,14 @@ use crate::render::document::{Document, RichText, command, gap, labelled, line, 
 /// The column at which the details of an item begin.
 const COLUMN: usize = 9;
 
-/// Returns whether an item is a seed whose run has tested nothing.
+/// Returns whether an item is a seed or an expectation whose runs have tested nothing.
 pub fn is_untested(item: &ScenarioTestResult) -> bool {
-    item.kind == ScenarioTestKind::Regression && item.outcome == CheckOutcome::NotJudged
+    item.outcome == CheckOutcome::NotJudged
+        && (item.kind == ScenarioTestKind::Regression || has_untested_rule(item))
+}
+
+pub fn has_untested_rule(item: &ScenarioTestResult) -> bool {
+    item.found.contains(RULE_WITHOUT_REQUEST)
 }
 
 /// Returns whether an item is a seed that passes because its findings were recorded.
@@ -143,7 +148,7 @@ fn recorded_item(
     };
     // A seed of real software can pass with a remark on its harm.
     let differs = item.kind == ScenarioTestKind::Regression && item.found != item.expected;
-    let has_remarks = advice.map_or(differs && view.is_page(), KeepAdvice::has_remarks);
+    let has_remarks = advice.map_or(differs && !view.is_terminal(), KeepAdvice::has_remarks);
     let explains_expectation = replay.is_some() && item.kind == ScenarioTestKind::Expectation;
 
     let mut details = Document::default();
@@ -151,7 +156,7 @@ fn recorded_item(
         details += labelled("found", 8, line(&item.found));
     }
     details += replay.map(|replay| labelled("replay", 8, command(replay)));
-    if explains_expectation || view.is_page() {
+    if explains_expectation || !view.is_terminal() {
         details += item
             .note
             .as_ref()

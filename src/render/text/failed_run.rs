@@ -154,6 +154,13 @@ impl<'a> FailedRun<'a> {
                 evidence.extend(cause.map(|text| RowFact::prose("cause", &text)));
             }
             evidence.extend(outage_facts(diagnosis, detail));
+            if detail != ExplanationDetail::Brief {
+                let longest = diagnosis
+                    .outages
+                    .iter()
+                    .max_by_key(|outage| outage.length_ns());
+                evidence.extend(RowFact::of_worse_run(self.row.worst.as_ref(), longest));
+            }
             let output = self.program_facts(diagnosis, detail);
             evidence.extend(output.map(|text| RowFact::prose("output", &text)));
         }

@@ -2,12 +2,15 @@
 
 use std::iter::once;
 
+use itertools::Itertools;
 use rebound_advice::report::{FindingFix, FixStatus, SuggestedScenarioChange};
-use rebound_advice::steps::Runbook;
+use rebound_advice::steps::{RunbookAction, RunbookStep};
 
 use super::recipe;
 use crate::output::ReportView;
-use crate::render::document::{self, Document, RichText, gap, labelled, lines, paragraph};
+use crate::render::document::{
+    self, Document, ListMarker, RichText, gap, labelled, line, lines, paragraph, wide_paragraph,
+};
 
 /// The column of the text that follows the label `fix`.
 const COLUMN: usize = 5;
@@ -57,7 +60,7 @@ fn command(fix: &FindingFix) -> Option<(&'static str, &str)> {
 pub fn next_command(fix: Option<&FindingFix>) -> Document {
     let entry = fix.and_then(command);
     entry
-        .map(|(words, line)| document::next_command(words, line))
+        .map(|(words, text)| document::next_command(words, text))
         .into()
 }
 
@@ -67,11 +70,7 @@ pub fn section(view: ReportView, fix: &FindingFix) -> Document {
     let mut recipes = Document::default();
 
     if let Some(change) = fix.actionable().offered_change() {
-        let mut instructions = document::paragraphs(steps(change));
-        instructions += file_edits(change)
-            .into_iter()
-            .map(instruction)
-            .collect::<Document>();
+        let mut instructions = steps(change) + file_edits(change);
         recipes = recipe::sections(&change.recipes);
 
         if !view.is_verbose {
@@ -87,71 +86,75 @@ pub fn section(view: ReportView, fix: &FindingFix) -> Document {
     gap() + labelled(RichText::bold("fix"), COLUMN, body) + recipes
 }
 
-/// Returns a sentence, and below it the lines to copy.
-pub fn instruction((sentence, copied): (String, Vec<String>)) -> Document {
-    let copied = match &copied[..] {
-        [only] => document::command(only),
-        several => lines(several.join("\n")),
-    };
-    paragraph(sentence) + copied.indented(2)
+/// Returns the preconditions and the steps that make a change to running servers.
+pub fn steps(change: &SuggestedScenarioChange) -> Document {
+    let mut text = Document::default();
+    for runbook in &change.runbooks {
+        if !runbook.preconditions.is_empty() {
+            text += paragraph(format!("Needs: {}", runbook.preconditions.join(" ")));
+        }
+        text += numbered_steps(&runbook.abridged_steps(&[]));
+    }
+    text
 }
 
-/// Returns the preconditions and the steps that make a change to running servers, as sentences.
-pub fn steps(change: &SuggestedScenarioChange) -> Vec<String> {
-    change.runbooks.iter().flat_map(describe_runbook).collect()
-}
-
-fn describe_runbook(runbook: &Runbook) -> Vec<String> {
-    let mut sentences = Vec::new();
-    if !runbook.preconditions.is_empty() {
-        sentences.push(format!("Needs: {}", runbook.preconditions.join(" ")));
+/// Returns a list in which each step lists its actions and its rule for a stop.
+pub fn numbered_steps(steps: &[RunbookStep]) -> Document {
+    let mut list = Document::default();
+    for (number, step) in (1..).zip(steps) {
+        let mut body = paragraph(format!("{}:", step.on));
+        for action in &step.actions {
+            // A command stays on one line, so that it can be copied.
+            let text = if matches!(action, RunbookAction::Run { .. }) {
+                line(action.to_string())
+            } else {
+                wide_paragraph(action.to_string())
+            };
+            body += text.item(ListMarker::Dash);
+        }
+        if let Some(next) = &step.at_stop {
+            body += wide_paragraph(RichText::bold("At a stop: ") + next).item(ListMarker::Dash);
+        }
+        list += body.item(ListMarker::Number(number));
     }
-    for (number, step) in (1..).zip(runbook.abridged_steps(&[])) {
-        sentences.push(format!("Step {number}. {step}"));
-    }
-    sentences
+    list
 }
 
 /// Returns the edits of a scenario's file: sentences, each with any lines to copy.
-pub fn file_edits(change: &SuggestedScenarioChange) -> Vec<(String, Vec<String>)> {
-    let mut edits = Vec::new();
+pub fn file_edits(change: &SuggestedScenarioChange) -> Document {
+    let edit = |sentence: &str, copied: &str| paragraph(sentence) + lines(copied).indented(2);
+    let mut edits = Document::default();
 
     // From the end, so that an edit does not shift the indices of those that remain.
-    for edit in change.timeline.iter().rev() {
-        let mut lines: Vec<String> = edit.steps.iter().map(|step| format!("{step},")).collect();
-        let sentence = match lines.last_mut() {
-            Some(last) => {
-                // The last step has no comma after it.
-                last.pop();
-                format!("Replace timeline[{}] with:", edit.index)
-            }
-            None => format!("Remove timeline[{}].", edit.index),
+    for step in change.timeline.iter().rev() {
+        let index = step.index;
+        edits += if step.steps.is_empty() {
+            paragraph(format!("Remove timeline[{index}]."))
+        } else {
+            edit(
+                &format!("Replace timeline[{index}] with:"),
+                &step.steps.iter().join(",\n"),
+            )
         };
-        edits.push((sentence, lines));
     }
 
-    for edit in &change.nodes {
-        edits.push(match &edit.value {
-            Some(value) => {
-                let field = format!("\"{}\": {}", edit.field, serde_json::Value::from(&**value));
-                (format!("Set in nodes[{}]:", edit.node), vec![field])
-            }
-            None => {
-                let sentence = format!("Remove `{}` from nodes[{}].", edit.field, edit.node);
-                (sentence, Vec::new())
-            }
-        });
+    for setting in &change.nodes {
+        let node = &setting.node;
+        let field = &setting.field;
+        edits += match setting.value.as_deref().map(serde_json::Value::from) {
+            Some(value) => edit(
+                &format!("Set in nodes[{node}]:"),
+                &format!("\"{field}\": {value}"),
+            ),
+            None => paragraph(format!("Remove `{field}` from nodes[{node}].")),
+        };
     }
 
     if let Some(rise) = change.proxy_rise {
-        edits.push((
-            format!("Set \"rise\": {rise} in each health_check."),
-            Vec::new(),
-        ));
+        edits += paragraph(format!("Set \"rise\": {rise} in each health_check."));
     }
     if change.closes_sessions {
-        let field = r#""closes_connections": true"#.to_owned();
-        edits.push(("Set in each health_check:".to_owned(), vec![field]));
+        edits += edit("Set in each health_check:", r#""closes_connections": true"#);
     }
     edits
 }

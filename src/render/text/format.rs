@@ -18,9 +18,9 @@ use rebound_sim::valkey::Behaviour;
 use rebound_view::{ClientStateReport, StoryLine};
 use textwrap::core::display_width;
 
-use super::table::TextAlign::{Left, Right};
+use super::table::TextAlign::Left;
 use crate::output::{Output, ReportView, Style};
-use crate::render::document::{Document, VALUE_COLUMN, fact, fact_with, line, lines};
+use crate::render::document::{Document, RichText, Table, VALUE_COLUMN, fact};
 use crate::render::text::width;
 
 pub use rebound_view::{count, grouped, short_span};
@@ -42,7 +42,7 @@ pub fn wrap_hanging(text: &str, indent: usize) -> Cow<'_, str> {
 }
 
 /// Narrower text would have one word on each line.
-const MIN_TEXT_COLUMNS: usize = 24;
+pub(super) const MIN_TEXT_COLUMNS: usize = 24;
 
 /// Wraps `text` into indented lines of at most `width` columns. A longer word, such as a path, is
 /// never broken.
@@ -84,8 +84,6 @@ pub fn verdict(out: &Output, verdict: Verdict) -> String {
     out.paint(Style::of_verdict(verdict), verdict.name())
 }
 
-pub(super) const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-
 /// Returns one line of a summary.
 pub fn row(label: &str, value: &str) -> String {
     format!("  {}{value}\n", Left.pad(label, VALUE_COLUMN - 2))
@@ -114,7 +112,7 @@ pub fn figure_rows(all: bool, figures: &RunOrSweepMetrics<'_>) -> Document {
             document += fact(label, value);
         }
         if all && label == "redirects" {
-            document += fact_with("per command", line(histogram(figures.hops)));
+            document += fact("per command", histogram(figures.hops));
         }
     }
     document
@@ -298,58 +296,16 @@ pub fn unvalidated(what: &str) -> String {
     format!("{what}: read in the source, not compared with a real server")
 }
 
-/// Returns a one-line histogram of redirects per command: bars on a logarithmic scale, then the
-/// counts.
-pub fn histogram(hops: &RedirectCounts) -> String {
-    let most = hops.histogram.iter().max().copied().unwrap_or(0);
-    let used = hops
-        .histogram
-        .iter()
-        .rposition(|commands| *commands > 0)
-        .map_or(0, |last| last + 1);
-    let bar = |commands: u64| match commands {
-        0 => ' ',
-        commands => {
-            let scale = (BARS.len() - 1) as f64;
-            let share = ((commands + 1) as f64).ln() / ((most + 1) as f64).ln();
-            BARS[(share * scale).round() as usize]
-        }
-    };
-    let bars: String = hops.histogram[..used]
-        .iter()
-        .map(|commands| bar(*commands))
-        .collect();
-
+/// Formats the number of commands with each number of redirects, such as `0: 100, 2: 1, 3+: 7`.
+fn histogram(hops: &RedirectCounts) -> String {
     let last = hops.histogram.len().saturating_sub(1);
-    let format_bucket = |index: usize| {
+    let buckets = hops.histogram.iter().enumerate();
+    let used = buckets.filter(|(_, commands)| **commands > 0);
+    used.map(|(index, commands)| {
         let plus = if index == last && index > 0 { "+" } else { "" };
-        format!("  {index}{plus}: {}", grouped(hops.histogram[index]))
-    };
-    let mut figures: Vec<String> = (0..used)
-        .filter(|index| hops.histogram[*index] > 0)
-        .map(format_bucket)
-        .collect();
-
-    // Counts that do not fit are dropped from the middle; the bars still show them.
-    let whole = width::text().saturating_sub(VALUE_COLUMN);
-    let room = match whole.saturating_sub(used + 2) {
-        // On a narrow terminal, drop the bars instead.
-        room if room < MIN_TEXT_COLUMNS => whole,
-        room => room,
-    };
-    let length_of = |figures: &[String]| -> usize { figures.iter().map(String::len).sum() };
-    if length_of(&figures) > room {
-        while figures.len() > 2 && length_of(&figures) + 3 > room {
-            figures.remove(figures.len() - 2);
-        }
-        figures.insert(figures.len() - 1, "  …".to_owned());
-    }
-
-    if room == whole {
-        figures.concat().trim_start().to_owned()
-    } else {
-        format!("▕{bars}▏{}", figures.concat())
-    }
+        format!("{index}{plus}: {}", grouped(*commands))
+    })
+    .join(", ")
 }
 
 /// Formats a share such as `1 of 35 bounced (2.9%)`.
@@ -534,52 +490,25 @@ pub fn finding_background(
 
 /// Returns a table of a redirect chain, omitting the middle of a long one.
 pub fn chain(view: ReportView, hops: &[RedirectChainHop]) -> Document {
-    let widest = |of: fn(&RedirectChainHop) -> &str| {
-        hops.iter()
-            .map(|hop| display_width(of(hop)))
-            .max()
-            .unwrap_or(0)
-    };
-    let node_width = widest(|hop| &hop.what.node);
-    let to_width = widest(|hop| &hop.what.to);
-
-    let line = |hop: &RedirectChainHop| {
-        let mark = hop.what.bounce.then(|| view.paint(Style::Bad, "BOUNCE"));
-        let mark = Left.pad(&mark.unwrap_or_default(), "BOUNCE".len());
-        let via = hop
-            .what
-            .via
-            .as_ref()
-            .map_or(String::new(), |via| Left.pad(via, 11) + "  ");
-        let route = format!(
-            "{} → {}",
-            Left.pad(&hop.what.node, node_width),
-            Left.pad(&hop.what.to, to_width)
-        );
-        let at = Right.pad(&instant(hop.at_ns), 12);
-        let status = &hop.what.belief;
-        let line = format!("    {at}  {route}  {via}{mark}");
-        // A status that does not fit goes on a line of its own.
-        if display_width(&line) + 2 + display_width(status) > width::text() {
-            format!("{}\n{:18}{status}\n", line.trim_end(), "")
-        } else {
-            format!("{line}  {status}\n")
-        }
-    };
-
+    let table = Table::new("Redirects").compact().number("time");
+    let mut table = table.texts(["redirect", "", "", "belief"]);
     let (head, tail) = if view.is_terminal() { (6, 3) } else { (20, 20) };
-    if hops.len() <= head + tail + 1 {
-        return lines(hops.iter().map(line).collect::<String>());
+    let between = hops.len().saturating_sub(head + tail);
+
+    for (index, RedirectChainHop { at_ns, what }) in hops.iter().enumerate() {
+        if between < 2 || !(head..head + between).contains(&index) {
+            table.row([
+                instant(*at_ns).into(),
+                format!("{} → {}", what.node, what.to).into(),
+                what.via.as_deref().unwrap_or_default().into(),
+                RichText::styled(Style::Bad, if what.bounce { "BOUNCE" } else { "" }),
+                RichText::from(&what.belief),
+            ]);
+        } else if index == head {
+            table.row([format!("… {} more hops", grouped(between as u64))]);
+        }
     }
-    let between = hops.len() - head - tail;
-    let mut text: String = hops[..head].iter().map(line).collect();
-    let between = grouped(between as u64);
-    text.push_str(&format!(
-        "    {}  {between} more hops\n",
-        Right.pad("…", 12)
-    ));
-    text.extend(hops[hops.len() - tail..].iter().map(line));
-    lines(text)
+    Document::from((!hops.is_empty()).then(|| table.into())).indented(4)
 }
 
 /// Returns the checks that can have findings on these real servers, or on the model.
@@ -780,28 +709,12 @@ mod tests {
     }
 
     #[test]
-    fn a_long_histogram_fits_its_line() {
-        let hops = RedirectCounts {
-            total: 0,
-            max_chain: 40,
-            histogram: vec![1_000_000; 33],
-        };
-        let text = histogram(&hops);
-        assert!(
-            text.chars().count() <= width::text() - VALUE_COLUMN,
-            "{text}"
-        );
-        assert!(text.ends_with("  …  32+: 1,000,000"), "{text}");
-    }
-
-    #[test]
     fn a_histogram_lists_only_nonzero_counts() {
         let hops = RedirectCounts {
             total: 9,
             max_chain: 3,
             histogram: vec![100, 0, 1, 7],
         };
-        assert_eq!(histogram(&hops), "▕█ ▂▄▏  0: 100  2: 1  3+: 7");
-        assert_eq!(histogram(&RedirectCounts::default()), "▕▏");
+        assert_eq!(histogram(&hops), "0: 100, 2: 1, 3+: 7");
     }
 }

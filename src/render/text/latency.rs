@@ -3,10 +3,8 @@
 use itertools::Itertools;
 use rebound_sim::results::{ClientGroupReport, LatencyAndOutageReport, RunReport, SweepReport};
 
-use crate::output::ReportView;
-use crate::render::document::{Document, Table, fact, gap, line, lines};
+use crate::render::document::{Document, Table, fact, gap, line};
 use crate::render::text::format::{count, counts, grouped, short_span};
-use crate::render::text::width;
 
 /// Returns the groups of a run. Those of a stored run can count idle time, which its harm does not.
 pub fn groups_of_run(report: &RunReport) -> Vec<ClientGroupReport> {
@@ -33,12 +31,12 @@ pub fn groups_of_sweep(report: &SweepReport) -> Vec<ClientGroupReport> {
 }
 
 /// Returns a table with rows for each group's reads and writes, omitting those without commands.
-pub fn table(view: ReportView, groups: &[ClientGroupReport]) -> Document {
-    let heads = ["commands", "p50", "p99", "p99.9", "max", "outage"];
+pub fn table(groups: &[ClientGroupReport]) -> Document {
+    let heads = ["commands", "p50", "p99", "p99.9", "max"];
     let mut table = Table::new("Latencies and longest outages")
         .text("")
         .numbers(heads)
-        .text("");
+        .text("outage");
     for group in groups {
         for (kind, service) in [("reads", &group.reads), ("writes", &group.writes)] {
             if service.latency.count > 0 || service.clients_with_outage > 0 {
@@ -50,28 +48,17 @@ pub fn table(view: ReportView, groups: &[ClientGroupReport]) -> Document {
         return Document::default();
     }
 
-    // On a narrow terminal, the outages get a table of their own.
-    let aligned = table.aligned(view, 2);
-    let body = if aligned.width() <= width::text() {
-        aligned.render()
-    } else {
-        aligned.render_columns(1..6) + &aligned.render_columns(6..8)
-    };
-    let terminal = line("  latencies and longest outages") + lines(body);
-    gap() + Document::from(table).or_in_terminal(terminal) + describe_errors_by_group(groups)
+    let table = line("latencies and longest outages").only_in_terminal() + table;
+    gap() + table.indented(2) + describe_errors_by_group(groups)
 }
 
 /// Returns a row for each group of clients that had an outage.
 pub fn outages(groups: &[ClientGroupReport]) -> Document {
     rows_by_group("outages", groups, |group| {
         let kinds = [("writes", &group.writes), ("reads", &group.reads)];
-        let kinds = kinds
+        let mut outages = kinds
             .iter()
-            .filter(|(_, service)| service.clients_with_outage > 0);
-        let mut outages = kinds.map(|(kind, service)| {
-            let longest = short_span(service.longest_outage_ns);
-            format!("{kind} {longest} {}", clients_with_outage(group, service))
-        });
+            .filter_map(|(kind, service)| Some(format!("{kind} {}", outage(group, service)?)));
         Some(outages.join(", ")).filter(|text| !text.is_empty())
     })
 }
@@ -94,15 +81,8 @@ fn latency_row(
     group: &ClientGroupReport,
     kind: &str,
     service: &LatencyAndOutageReport,
-) -> [String; 8] {
+) -> [String; 7] {
     let latency = &service.latency;
-    let (outage, of) = match service.clients_with_outage {
-        0 => ("none".to_owned(), String::new()),
-        _ => (
-            short_span(service.longest_outage_ns),
-            clients_with_outage(group, service),
-        ),
-    };
     let span = |nanos| match latency.count {
         0 => "-".to_owned(),
         _ => short_span(nanos),
@@ -114,8 +94,7 @@ fn latency_row(
         span(latency.p99_ns),
         span(latency.p999_ns),
         span(latency.max_ns),
-        outage,
-        of,
+        outage(group, service).unwrap_or("none".to_owned()),
     ]
 }
 
@@ -126,8 +105,10 @@ fn describe_errors_by_group(groups: &[ClientGroupReport]) -> Document {
     })
 }
 
-/// Formats the number of a group's clients that had an outage, in parentheses.
-fn clients_with_outage(group: &ClientGroupReport, service: &LatencyAndOutageReport) -> String {
+/// Formats a group's longest outage and the number of its clients that had one, if any did.
+fn outage(group: &ClientGroupReport, service: &LatencyAndOutageReport) -> Option<String> {
+    let longest = short_span(service.longest_outage_ns);
     let affected = grouped(service.clients_with_outage);
-    format!("({affected} of {})", count(group.clients, "client"))
+    let clients = count(group.clients, "client");
+    (service.clients_with_outage > 0).then(|| format!("{longest} ({affected} of {clients})"))
 }

@@ -4,15 +4,12 @@ use std::cmp::Reverse;
 
 use itertools::Itertools;
 use rebound_batch::program_test::{OnRequestReport, RequestWarning};
-use rebound_sim::results::CheckId;
 use rebound_sim::scenario::escape;
-use rebound_trial::judge::{ReasonKind, TrialResult};
+use rebound_trial::judge::TrialResult;
 use rebound_trial::on_request::RequestResult;
 
 use super::executions::quote_output;
-use super::row::{
-    RowCause, RowExplanation, RowFact, RowReason, RowReasonKind, SharedExplanation, TrialRow,
-};
+use super::row::{RowCause, RowExplanation, RowFact, RowReason, RowReasonKind, TrialRow};
 use super::trial::{self, TrialTable};
 use super::{programs, recipe, suite};
 use crate::output::ReportView;
@@ -26,17 +23,13 @@ pub fn headline(report: &OnRequestReport) -> String {
         Some(of_run) if Some(of_run) > results.clone().max() => format!(": {}", of_run.word()),
         Some(_) | None => format!(", {}", trial::headline(results, "failover")),
     };
-    let model = if report.real_servers {
-        ""
-    } else {
-        "the model of "
-    };
     let command = &report.program.command;
-    let mode = report.deployment();
-    escape(&format!(
-        "{command} in {mode} mode, on {model}{}{result}",
-        report.version
-    ))
+    suite::subject(
+        command,
+        report.deployment(),
+        report.version,
+        report.real_servers,
+    ) + &result
 }
 
 fn label(row: &RequestResult) -> String {
@@ -73,23 +66,6 @@ pub fn table(report: &OnRequestReport, verbose: bool) -> TrialTable {
     }))
 }
 
-/// Returns the phases of a row's outage. Directly below another harm they would read as its cause,
-/// so they then get their own heading.
-fn outage_facts(row: &RequestResult, verbose: bool) -> Vec<RowFact> {
-    let Some(outage) = &row.outage else {
-        return Vec::new();
-    };
-
-    let is_of_outage =
-        |kind: ReasonKind| kind.is_outage() || kind == ReasonKind::Check(CheckId::ProgramFailed);
-    let mut kinds = row.checks.iter().filter_map(|name| ReasonKind::named(name));
-    if kinds.all(is_of_outage) {
-        RowFact::of_phases(outage, verbose)
-    } else {
-        RowFact::of_outage(outage, verbose)
-    }
-}
-
 fn explain(report: &OnRequestReport, row: &RequestResult, verbose: bool) -> RowExplanation {
     let kind = RowReasonKind {
         check: row.checks.join(", "),
@@ -107,6 +83,10 @@ fn explain(report: &OnRequestReport, row: &RequestResult, verbose: bool) -> RowE
         why: remark.why.clone(),
     });
 
+    let outage = row
+        .outage
+        .iter()
+        .flat_map(|outage| RowFact::of_outage(outage, verbose));
     let traffic = row.exchange.iter().map(RowFact::of_exchange);
     RowExplanation {
         title: if row.checks.is_empty() {
@@ -116,7 +96,7 @@ fn explain(report: &OnRequestReport, row: &RequestResult, verbose: bool) -> RowE
         },
         reasons: reasons.collect(),
         cause: RowCause::new(row.result, [kind], row.outage.as_ref()),
-        evidence: traffic.chain(outage_facts(row, verbose)).collect(),
+        evidence: traffic.chain(outage).collect(),
         remedies: row.remedies.clone(),
         replay: vec![report.replay.clone()],
         ..RowExplanation::default()
@@ -174,11 +154,7 @@ pub fn body(view: ReportView, report: &OnRequestReport) -> Document {
     }
 
     let mut body = gap();
-    body += if view.is_terminal() {
-        table.document(view) + SharedExplanation::sections(view, &table.rows)
-    } else {
-        report::trial::table(view, &table, |_| Document::default())
-    };
+    body += report::trial::table(view, &table, |_| Document::default());
     body += recipe::sections(&report.recipes) + gap();
     body += notes(report)
         .into_iter()

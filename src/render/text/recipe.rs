@@ -1,11 +1,10 @@
 //! The words around a client recipe, which all formats share.
 
+use itertools::Itertools;
 use rebound_recipes::{PricedOption, RecipeExcerpt};
 use rebound_sim::scenario::escape;
 
-use super::format::wrap;
-use crate::output::{ReportView, Style};
-use crate::render::document::{self, Document, RichText, gap, wide_paragraph};
+use crate::render::document::{self, Document, RichText, gap, line, wide_paragraph};
 
 pub fn heading(recipe: &RecipeExcerpt) -> String {
     escape(&format!(
@@ -52,39 +51,30 @@ pub fn sections<'a>(recipes: impl IntoIterator<Item = &'a RecipeExcerpt>) -> Doc
 
 /// Returns the forms of a recipe for one screen, the longest first: each option below its price, the
 /// options that the program lacks, and only the heading. A program that has them all gets none.
-pub fn brief_forms(view: ReportView, recipe: &RecipeExcerpt) -> Vec<String> {
+pub fn brief_forms(recipe: &RecipeExcerpt) -> Vec<Document> {
     let mut lacking = recipe
         .options
         .iter()
         .filter(|option| !option.seems_set)
         .peekable();
     if lacking.peek().is_none() && !recipe.options.is_empty() {
-        return vec![String::new()];
+        return vec![Document::default()];
     }
 
-    let title = view.paint(
-        Style::Bold,
-        &escape(&format!("Options for {}", recipe.library)),
-    );
-    let notes = wrap(&escape(&recipe.notes.join(" ")), "");
-    let code = |option: &PricedOption| -> String {
-        code_lines(&option.code)
-            .map(|line| format!("      {line}\n"))
-            .collect()
+    let name = |remark: &str| {
+        gap()
+            + line(RichText::bold(format!("Options for {}", recipe.library)) + remark)
+            + wide_paragraph(escape(&recipe.notes.join(" ")))
     };
+    let code =
+        |option: &PricedOption| document::lines(code_lines(&option.code).join("\n")).indented(6);
     let options = recipe.options.iter();
-    let priced = options.map(|option| wrap(&describe_price(option), "  ") + &code(option));
-
-    let warning = format!("\n{title} (each has a price: read --verbose before you set them)\n");
+    let priced =
+        options.map(|option| wide_paragraph(describe_price(option)).indented(2) + code(option));
     vec![
-        format!(
-            "\n{title} (--verbose has the source to paste)\n{notes}{}",
-            priced.collect::<String>()
-        ),
-        format!("{warning}{notes}{}", lacking.map(code).collect::<String>()),
-        format!(
-            "\n{}: see --verbose\n",
-            view.paint(Style::Bold, &heading(recipe))
-        ),
+        name(" (--verbose has the source to paste)") + priced.collect::<Document>(),
+        name(" (each has a price: read --verbose before you set them)")
+            + lacking.map(code).collect::<Document>(),
+        gap() + line(RichText::bold(heading(recipe)) + ": see --verbose"),
     ]
 }

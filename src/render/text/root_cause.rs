@@ -5,7 +5,7 @@ use rebound_batch::cause::{DelayAblation, NeededEvent, PacketLossAblation, RootC
 use rebound_sim::results::Recurrence;
 
 use super::format::{count, instant, timeline_fragment};
-use crate::render::document::{Document, RichText, command, gap, wide_paragraph};
+use crate::render::document::{Document, ListMarker, RichText, command, gap, wide_paragraph};
 
 /// Returns the statements about the steps, the lost packets and the other choices, in that order.
 pub fn statements(report: &RootCauseReport) -> Document {
@@ -24,7 +24,7 @@ fn steps_and_choices(report: &RootCauseReport) -> Vec<Document> {
     {
         let opening = "No single step was found to be decisive. The finding remains without this \
                        one, for example:";
-        statements.push(wide_paragraph(opening) + step_event(example).item());
+        statements.push(wide_paragraph(opening) + step_event(example).item(ListMarker::Plain));
     }
 
     statements.extend(report.losses.as_ref().map(describe_losses));
@@ -111,7 +111,9 @@ fn needed(
             1 => format!("{effect} without this {noun}:"),
             _ => format!("{effect} without any one of these {noun}s:"),
         };
-        let items: Document = alike.map(|event| describe(event).item()).collect();
+        let items: Document = alike
+            .map(|event| describe(event).item(ListMarker::Plain))
+            .collect();
         statements.push(wide_paragraph(opening) + items);
     }
     statements
@@ -144,7 +146,7 @@ fn describe_losses(losses: &PacketLossAblation) -> Document {
 
     let decisive = losses.decisive.iter();
     let items: Document = decisive
-        .map(|loss| timed_event(loss.at_ns, &loss.words).item())
+        .map(|loss| timed_event(loss.at_ns, &loss.words).item(ListMarker::Plain))
         .collect();
     wide_paragraph(format!("Of {lost}, {subject} decisive:"))
         + items

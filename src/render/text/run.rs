@@ -8,8 +8,8 @@ use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_view::chart::RunChart;
 
 use super::format::{
-    RunOrSweepMetrics, abridged, chain, events, figure_rows, grouped, not_judged_row, run_title,
-    unvalidated_row,
+    RunOrSweepMetrics, abridged, chain, count, events, figure_rows, grouped, not_judged_row,
+    run_title, timeline_fragment, unvalidated_row,
 };
 use super::summary::causes::RunCauses;
 use super::summary::{
@@ -36,7 +36,7 @@ pub struct RunOutputExtras<'a> {
     /// The chart with which the table begins.
     pub chart: Option<&'a RunChart>,
     /// Text that follows the figures.
-    pub more: &'a str,
+    pub more: Document,
     pub warnings: &'a [String],
     /// One of `warnings`, which belongs in the first lines because it limits the verdict.
     pub first_warning: Option<String>,
@@ -183,7 +183,7 @@ pub fn add_causes(
     let causes = context.causes(view, report);
     if view.is_verbose {
         causes.add_outages(layout, true);
-        layout.required(list_findings(&causes));
+        layout.required(list_findings(&causes, false));
         layout.required(bounces::table(report, false));
         causes.add_fix(layout);
     } else {
@@ -270,11 +270,11 @@ pub fn add_figures(
         layout.required(programs::approximations_row(&report.programs));
         layout.required(programs::processor_row(&report.programs));
         layout.required(verbose_details(report));
-        layout.required(latency::table(view, &groups));
+        layout.required(latency::table(&groups));
     } else if outages::notable(&context.explanation).is_empty() {
         layout.optional(PartRank::Figures, latency::outages(&groups));
     }
-    layout.required(lines(context.more));
+    layout.required(context.more.clone());
 
     if view.is_verbose {
         layout.required(gap() + fact("scenario", &report.scenario_hash));
@@ -333,26 +333,46 @@ fn unused_choices_row(choices: &[String]) -> Document {
 /// The most findings to print for one cause. The JSON output has more.
 const PRINTED_PER_CAUSE: usize = 2;
 
-/// Lists the findings by cause, starting with the most important check.
-fn list_findings(causes: &RunCauses<'_>) -> Document {
+/// Lists the findings by cause, the most important first. A page has all of them, and folds all but
+/// the worst of each cause.
+pub fn list_findings(causes: &RunCauses<'_>, has_timeline: bool) -> Document {
+    let limit = if causes.view.is_page() {
+        usize::MAX
+    } else {
+        PRINTED_PER_CAUSE
+    };
     let mut text = Document::default();
     for group in causes.report.by_cause() {
-        let printed = group.findings.len().min(PRINTED_PER_CAUSE);
-        for finding in &group.worst_first()[..printed] {
-            text += causes.with_background(finding) + causes.exchange(finding);
-            text += chain(causes.view, &finding.chain);
-        }
-        let Some(count) = group.count else {
+        let findings = group.worst_first().into_iter().take(limit);
+        let mut articles = findings.map(|finding| article(causes, finding, has_timeline));
+        let listed = articles.len() as u64;
+        text += articles.next();
+        let summary = format!("{} like this", count(articles.len() as u64, "more finding"));
+        text += articles
+            .collect::<Document>()
+            .folded(summary)
+            .classed("alike");
+
+        let Some(all) = group.count else {
             continue;
         };
-        let left = count.findings.saturating_sub(printed as u64);
+        let left = all.findings.saturating_sub(listed);
         let more = (left > 0).then(|| format!("and {} more like it", grouped(left)));
-        let clients = (count.clients > printed as u64)
-            .then(|| format!("{} clients in all", grouped(count.clients)));
-        let more: Vec<String> = more.into_iter().chain(clients).collect();
-        if !more.is_empty() {
-            text += line(more.join("; "));
-        }
+        let clients =
+            (all.clients > listed).then(|| format!("{} clients in all", grouped(all.clients)));
+        let totals = more.into_iter().chain(clients).join("; ");
+        text += (!totals.is_empty()).then(|| line(totals));
     }
     text
+}
+
+fn article(causes: &RunCauses<'_>, finding: &Finding, has_timeline: bool) -> Document {
+    let mut article = causes.with_background(finding) + causes.exchange(finding);
+    if has_timeline {
+        let place = timeline_fragment(finding.shows_at(), finding.client.as_deref());
+        article += paragraph(RichText::from("Show it in the diagram").linked_to(&place));
+    }
+    article +=
+        chain(causes.view, &finding.chain).folded(count(finding.chain.len() as u64, "redirect"));
+    (article + command(&finding.replay).not_in_terminal()).classed("finding")
 }

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
 use itertools::{Itertools, chain};
 use rebound_batch::program_test::{
@@ -276,26 +277,25 @@ pub fn tone(report: &TestReport) -> Verdict {
     }
 }
 
-pub fn title(report: &TestReport) -> String {
-    let subject = match &report.programs[..] {
-        [only] => escape(&only.program.command),
-        several => count(several.len() as u64, "program"),
-    };
-    let model = if report.real_servers {
-        ""
-    } else {
-        "the model of "
-    };
-    format!(
-        "{subject} in {} mode, on {model}{}",
-        report.deployment(),
-        escape(&report.version)
-    )
+/// Names the programs and the servers of a test.
+pub(super) fn subject(programs: &str, mode: impl Display, version: &str, is_real: bool) -> String {
+    let model = if is_real { "" } else { "the model of " };
+    escape(&format!("{programs} in {mode} mode, on {model}{version}"))
 }
 
-/// Returns the title with the headline.
+/// Returns the subject with the headline.
 pub fn verdict_line(report: &TestReport) -> RichText {
-    RichText::from(title(report)) + ", " + RichText::verdict(tone(report), headline(report))
+    let programs = match &report.programs[..] {
+        [only] => &only.program.command,
+        several => &count(several.len() as u64, "program"),
+    };
+    let subject = subject(
+        programs,
+        report.deployment(),
+        &report.version,
+        report.real_servers,
+    );
+    RichText::from(subject) + ", " + RichText::verdict(tone(report), headline(report))
 }
 
 /// Returns a row as one line, while its test is still running.
@@ -626,7 +626,10 @@ fn coverage_notes(report: &TestReport) -> Vec<String> {
             "--extra-runs {extra} repeats these runs on any machine."
         ));
     }
-    notes.extend(trial::left_out_note(&report.left_out, TrialCommand::Test));
+    if let Some(names) = trial::left_out_note(&report.left_out, TrialCommand::Test) {
+        let left_out = count(report.left_out.len() as u64, "failover");
+        notes.push(format!("The test left out {left_out}. {names}"));
+    }
     notes
 }
 

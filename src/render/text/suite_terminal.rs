@@ -92,7 +92,7 @@ fn body(
     if view.is_verbose {
         layout.required(evidence(view, report, &tables));
     } else {
-        add_causes(&mut layout, view, report, &tables);
+        add_causes(&mut layout, report, &tables);
     }
     if let Some(offer) = offer {
         layout.required(gap() + lines(offer));
@@ -182,9 +182,7 @@ fn results(view: ReportView, report: &TestReport, tables: &[TrialTable]) -> Docu
         return only.document(view);
     }
 
-    let aligned = suite::table_of_programs(report).aligned(view, 0);
-    let mut text = lines(aligned.render_split(view, width::table()));
-
+    let mut text = Document::from(suite::table_of_programs(report));
     for row in tables.iter().flat_map(|table| &table.rows) {
         let quotes = trial::quoted_output(row, view);
         if !quotes.is_empty() {
@@ -195,23 +193,12 @@ fn results(view: ReportView, report: &TestReport, tables: &[TrialTable]) -> Docu
 }
 
 /// Adds the worst cause of each program, the recipes, the warnings and the coverage.
-fn add_causes(
-    layout: &mut OneScreenReport,
-    view: ReportView,
-    report: &TestReport,
-    tables: &[TrialTable],
-) {
+fn add_causes(layout: &mut OneScreenReport, report: &TestReport, tables: &[TrialTable]) {
     for table in tables {
         SharedExplanation::add_briefly(&table.rows, layout);
     }
     for excerpt in report.recipes() {
-        layout.first_fitting(
-            PartRank::Outage,
-            recipe::brief_forms(view, excerpt)
-                .into_iter()
-                .map(lines)
-                .collect(),
-        );
+        layout.first_fitting(PartRank::Outage, recipe::brief_forms(excerpt));
     }
 
     layout.required(gap());

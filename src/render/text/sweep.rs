@@ -1,7 +1,5 @@
 //! The parts of a sweep's document that its report determines.
 
-use std::iter::once;
-
 use itertools::Itertools;
 use rebound_batch::explain::ExplainedOutage;
 use rebound_sim::results::{ChainLengthBucket, SweepReport, TruncatedSeedList, Verdict};
@@ -12,12 +10,14 @@ use super::format::{
     unvalidated_row,
 };
 use super::summary::owners::owner_names;
-use super::summary::{OneScreenReport, PartRank, SummaryOpening, findings};
-use super::{latency, programs, width};
+use super::summary::{OneScreenReport, PartRank, SummaryOpening, findings, worst_seed};
+use super::{latency, programs};
 use crate::output::{ReportView, Style};
 use crate::render::document::{
-    Cell, Document, RichText, Table, fact, fact_with, gap, line, lines, paragraph, paragraphs,
+    Cell, Document, RichText, Table, fact, fact_with, gap, line, next_command, paragraph,
+    paragraphs,
 };
+use crate::render::report::command_line::for_seed_of;
 
 /// The most seeds that a row names without `--verbose`.
 const BRIEF_SEEDS: usize = 10;
@@ -63,12 +63,13 @@ impl SweepFigures<'_> {
         );
         layout.required(self.since.clone() + gap() + seed_lists(view, report));
         layout.optional(PartRank::Evidence, worst_rows(view, report));
+        layout.required((!view.is_terminal()).then(|| seed_command(report)));
         self.add_totals(layout, view);
 
         let groups = latency::groups_of_sweep(report);
         if view.is_verbose {
             layout.required(programs::processor_row(&self.programs));
-            layout.required(latency::table(view, &groups));
+            layout.required(latency::table(&groups));
             layout.required(longest_chains(view, report) + gap());
         } else {
             layout.optional(PartRank::Remark, latency::outages(&groups));
@@ -226,11 +227,7 @@ fn findings_table(view: ReportView, report: &SweepReport) -> Document {
         }
     }
 
-    // In a narrow terminal, the owner takes the place of the number of findings.
-    let aligned = table.aligned(view, 2).min_widths(&[18, 6, 6, 10]);
-    let is_narrow = aligned.width() > width::table();
-    let columns = (1..6).filter(|column| *column != 3 || !is_narrow);
-    gap() + Document::from(table).or_in_terminal(lines(aligned.render_columns(columns)))
+    gap() + Document::from(table).indented(2)
 }
 
 /// Returns the rows that name the flagged and the inconclusive seeds.
@@ -254,6 +251,16 @@ fn seed_row(view: ReportView, label: &str, seeds: &TruncatedSeedList) -> Documen
     fact(label, format!("seeds {listed}"))
 }
 
+/// Returns the command for the seeds that the lists name. A terminal has it among its next commands.
+fn seed_command(report: &SweepReport) -> Document {
+    let worst = worst_seed::of_sweep(report, None).map(|seed| seed.to_string());
+    let seed = worst.as_ref().unwrap_or(&report.seeds.from);
+    next_command(
+        format!("Start with seed {seed}. The same command explains any other:"),
+        for_seed_of("run", report, seed),
+    )
+}
+
 /// Returns the rows that name the worst seeds.
 fn worst_rows(view: ReportView, report: &SweepReport) -> Document {
     let mut rows = Document::default();
@@ -269,6 +276,7 @@ fn worst_rows(view: ReportView, report: &SweepReport) -> Document {
 /// Returns a histogram of the runs by their longest redirect chain.
 fn longest_chains(view: ReportView, report: &SweepReport) -> Document {
     const NAME: &str = "the longest chain of each seed";
+    const LONGEST_BAR: f64 = 40.0;
     let label = |lengths: &ChainLengthBucket| match (lengths.from, lengths.to) {
         (0, _) => "none".to_owned(),
         (from, to) if from == to => grouped(from),
@@ -279,27 +287,18 @@ fn longest_chains(view: ReportView, report: &SweepReport) -> Document {
         return Document::default();
     };
 
-    let mut table = Table::new(NAME).numbers(["redirects", "seeds", ""]);
+    let mut table = Table::new(NAME)
+        .numbers(["redirects", "seeds", ""])
+        .text("");
     for lengths in chains {
+        let length = lengths.seeds as f64 / most as f64;
+        let blocks = if view.is_terminal() { LONGEST_BAR } else { 0.0 };
         table.row([
             label(lengths).into(),
-            Cell::count(lengths.seeds).bar(lengths.seeds as f64 / most as f64),
+            Cell::count(lengths.seeds).bar(length),
             share(lengths.seeds, report.seeds.done).into(),
+            "█".repeat((length * blocks).ceil() as usize).into(),
         ]);
     }
-
-    let aligned = table.aligned(view, 2).min_widths(&[0, 0, 6]);
-    let room = width::narrow().saturating_sub(aligned.width() + 2).max(1);
-    let bars = chains.iter().map(|lengths| {
-        let length = u128::from(lengths.seeds) * room as u128 / u128::from(most);
-        // Even the smallest bucket gets a visible bar.
-        format!("  {}", "█".repeat((length as usize).max(1)))
-    });
-
-    let mut text = format!("  {NAME}\n");
-    // The table's header has no bar.
-    for (line, bar) in aligned.lines().zip(once(String::new()).chain(bars)) {
-        text += &format!("{line}{bar}\n");
-    }
-    gap() + Document::from(table).or_in_terminal(lines(text))
+    gap() + (line(NAME).only_in_terminal() + table).indented(2)
 }

@@ -1,11 +1,9 @@
-//! Aligned columns for a terminal.
+//! Aligned columns without a head, for a terminal.
 
 use textwrap::core::display_width;
 
-use crate::output::{ReportView, Style};
-
 /// Spaces between columns.
-const GAP: usize = 2;
+pub const GAP: usize = 2;
 
 /// The side of its column that a cell touches.
 #[derive(Copy, Clone)]
@@ -68,52 +66,20 @@ impl AlignedTable {
         self.indent + self.widths.iter().map(|width| width + GAP).sum::<usize>() - GAP
     }
 
-    /// Renders all columns.
     pub fn render(&self) -> String {
-        self.render_columns(1..self.widths.len())
+        self.lines().map(|line| line + "\n").collect()
     }
 
-    /// Renders all columns, and returns each row without its line break.
+    /// Returns each row without its line break.
     pub fn lines(&self) -> impl Iterator<Item = String> {
-        (self.rows.iter()).map(|row| self.render_line(row, 1..self.widths.len()))
-    }
-
-    /// Renders the first column, followed by `columns`.
-    pub fn render_columns(&self, columns: impl Iterator<Item = usize> + Clone) -> String {
-        let lines = self
-            .rows
-            .iter()
-            .map(|row| self.render_line(row, columns.clone()));
-        lines.map(|line| line + "\n").collect()
-    }
-
-    fn render_line(&self, row: &[String], columns: impl Iterator<Item = usize>) -> String {
-        let mut line = " ".repeat(self.indent);
-        for column in std::iter::once(0).chain(columns) {
-            line += &self.aligns[column].pad(&row[column], self.widths[column]);
-            line += &" ".repeat(GAP);
-        }
-        line.trim_end().to_owned()
-    }
-
-    /// Renders as many tables of at most `max_width` columns as it takes, with the first row in
-    /// bold. Each repeats the first column and has at least one more.
-    pub fn render_split(&self, view: ReportView, max_width: usize) -> String {
-        let mut tables = Vec::new();
-        let mut start = 1;
-        while start < self.widths.len() {
-            let mut used = self.indent + self.widths[0];
-            let fits = |width: &&usize| {
-                used += GAP + **width;
-                used <= max_width
-            };
-            let end = start + self.widths[start..].iter().take_while(fits).count().max(1);
-            let table = self.render_columns(start..end);
-            let (header, body) = table.split_once('\n').unwrap_or_default();
-            tables.push(format!("{}\n{body}", view.paint(Style::Bold, header)));
-            start = end;
-        }
-        tables.join("\n")
+        self.rows.iter().map(|row| {
+            let mut line = " ".repeat(self.indent);
+            for (column, cell) in row.iter().enumerate() {
+                line += &self.aligns[column].pad(cell, self.widths[column]);
+                line += &" ".repeat(GAP);
+            }
+            line.trim_end().to_owned()
+        })
     }
 }
 

@@ -7,7 +7,7 @@ use rebound_trial::figures::{FailoverFigures, OutageLength};
 use rebound_trial::judge::TrialResult;
 use textwrap::core::display_width;
 
-use super::format::{count, wrap_to};
+use super::format::{MIN_TEXT_COLUMNS, count, wrap_to};
 use super::row::TrialRow;
 use super::table::AlignedTable;
 use super::table::TextAlign::{Left, Right};
@@ -221,7 +221,8 @@ impl TrialTable {
         .join("; ")
     }
 
-    /// Renders it for a terminal. A result that does not fit continues below its row.
+    /// Renders it for a terminal. A result that does not fit continues in its column, or below
+    /// its row if the column is too narrow.
     fn text(&self, view: ReportView) -> String {
         // The first column is the name, and the last is the result.
         let shown: Vec<_> = (0..self.columns.len() - 2)
@@ -246,11 +247,6 @@ impl TrialTable {
             view.paint(Style::Bold, &(lines.next().unwrap_or_default() + "result")) + "\n";
 
         for (line, row) in lines.zip(&self.rows) {
-            let paint = |part: &str| {
-                row.tone.map_or(part.to_owned(), |tone| {
-                    view.paint(Style::of_verdict(tone), part)
-                })
-            };
             let mut room = width.saturating_sub(start);
             let mut result = self.full_result(&row.result, row, &shown, !view.is_quiet);
             if let Some(short) = &row.short_result
@@ -264,20 +260,23 @@ impl TrialTable {
             }
 
             // The user has judged an accepted row, so it takes no second line.
-            let (head, rest) = if row.is_accepted {
-                (&*result, "")
-            } else {
-                split_phrases(&result, room)
-            };
-            text += (line + &paint(head)).trim_end();
-            if !rest.is_empty() {
-                // The end of a phrase would look like a row of its own at the margin.
-                let is_mid_phrase = !head.ends_with([';', ':', ',']);
-                let stays_in_column = is_mid_phrase && display_width(rest) <= room;
-                let indent = " ".repeat(if stays_in_column { start } else { 4 });
-                text += &format!("\n{}", paint(wrap_to(rest, &indent, width).trim_end()));
+            if !row.is_accepted && display_width(&result) > room {
+                result = if room < MIN_TEXT_COLUMNS {
+                    format!("\n{}", wrap_to(&result, "    ", width).trim_end())
+                } else {
+                    let wrapped = wrap_to(&result, &" ".repeat(start), start + room);
+                    wrapped.trim().to_owned()
+                };
             }
-            text.push('\n');
+            let line = if result.starts_with('\n') {
+                line.trim_end()
+            } else {
+                &line
+            };
+            if let Some(tone) = row.tone {
+                result = view.paint(Style::of_verdict(tone), &result);
+            }
+            text += &format!("{line}{result}\n");
             text += &quoted_output(row, view);
         }
         text
@@ -302,16 +301,4 @@ pub(super) fn quoted_output(row: &TrialRow, view: ReportView) -> String {
             .map(new_output::line)
             .collect()
     }
-}
-
-/// Splits `text` after the last phrase that fits `room`, or else after the last word that does.
-fn split_phrases(text: &str, room: usize) -> (&str, &str) {
-    let ends = chain!(
-        text.match_indices(' ').map(|(index, _)| index),
-        [text.len()]
-    );
-    let fitting = ends.filter(|end| display_width(&text[..*end]) <= room);
-    let best =
-        fitting.max_by_key(|end| *end == text.len() || text[..*end].ends_with([';', ':', ',']));
-    text.split_at(best.unwrap_or(0))
 }

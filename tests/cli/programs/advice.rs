@@ -211,7 +211,10 @@ fn a_backoff_beyond_the_records_ttl_is_the_programs_delay() {
     let text = output(&lab(), command, 1);
     assert_in_order(
         &text,
-        &["resolved to an old address", "had sent no such request"],
+        &[
+            "resolved to an old address",
+            "had sent no request of the affected kind",
+        ],
     );
 }
 

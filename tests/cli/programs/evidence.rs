@@ -32,7 +32,7 @@ const INFERENCES: [&str; 42] = [
     "kept writing to",
     "kept reading from",
     "kept connecting to",
-    "had sent no such request",
+    "had sent no request of the affected kind",
     "it asked for the slot map at",
     "it asked a Sentinel at",
     "it looked up",
@@ -117,7 +117,7 @@ fn a_failed_handshake_is_quoted_and_not_retold() {
         "client.py dns auth-once set plain 0.5 0 1 3",
     );
     assert_in_order(&text, &["FAILED", "-NOAUTH"]);
-    assert_infers_only(&text, &["had sent no such request"]);
+    assert_infers_only(&text, &["had sent no request of the affected kind"]);
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn a_client_that_has_given_up_is_not_said_to_keep_trying() {
         "--failover crash",
         "client.py dns gives-up set plain 0.3 0 1 3",
     );
-    assert_infers_only(&text, &["had sent no such request"]);
+    assert_infers_only(&text, &["had sent no request of the affected kind"]);
 }
 
 #[test]

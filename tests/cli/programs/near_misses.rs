@@ -36,7 +36,7 @@ fn calm_run(mut scenario: Value, program: &str) -> Value {
 fn a_silent_client_gets_no_cause_and_no_connection_that_it_has_closed() {
     let text = test("--failover crash --verbose", "leaves-handshake", 1);
 
-    assert_in_order(&text, &["app had sent no such request"]);
+    assert_in_order(&text, &["app had sent no request of the affected kind"]);
     assert_in_order(&text, &["closes its connection to new"]);
     assert!(!text.contains("since `old`"), "{text}");
     assert!(!text.contains("working connection"), "{text}");

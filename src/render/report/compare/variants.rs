@@ -6,14 +6,13 @@ use rebound_batch::compare::{CompareReport, VariantComparison};
 use super::over_time::{self, ChartedRow};
 use crate::output::ReportView;
 use crate::render::document::{
-    Document, RichText, command, gap, heading, line, list, paragraph, paragraphs, title, warning,
+    Document, RichText, command, gap, heading, line, paragraph, paragraphs, title, warning,
 };
 use crate::render::text::comparison::conclusion::next_command;
-use crate::render::text::comparison::harm_table;
-use crate::render::text::comparison::harms::too_few_seeds_note;
-use crate::render::text::comparison::standings::Standings;
+use crate::render::text::comparison::harms::{harm_table, too_few_seeds_note};
+use crate::render::text::comparison::standings;
 use crate::render::text::comparison::variants as words;
-use crate::render::text::{fix, recipe};
+use crate::render::text::recipe;
 
 pub fn document(
     view: ReportView,
@@ -23,14 +22,13 @@ pub fn document(
 ) -> Document {
     let harms = report.tables.first();
     if view.is_quiet {
-        return words::means(variants).into();
+        return words::means(variants);
     }
 
     let mut document = title(RichText::bold(words::title(report)));
     document += paragraphs(words::conclusion(variants)).classed("answer");
-    let standings = Standings::of(report);
-    document += standings.as_ref().map(list_standings);
-    document += harms.map(|harms| harm_table::document(view, harms));
+    document += standings::document(report);
+    document += harms.map(harm_table);
     if harms.is_none() || view.is_verbose {
         document += gap()
             + words::means(variants)
@@ -38,8 +36,7 @@ pub fn document(
             + paragraph(words::caption(report)).classed("note");
     }
 
-    let is_grid = standings.is_some_and(|standings| standings.is_grid);
-    if is_grid && !view.is_verbose {
+    if harms.is_some_and(standings::is_grid) && !view.is_verbose {
         if let Some(text) = report.scenarios.iter().find_map(next_command) {
             document += gap() + line("Next:") + command(text).indented(2);
         }
@@ -48,10 +45,7 @@ pub fn document(
                 "--verbose prints each row's differences, and the command that repeats its run.",
             );
     } else {
-        for row in words::details(report, variants, view.is_verbose && view.is_terminal()) {
-            document += heading(RichText::bold(row.label));
-            document += (paragraphs(row.notes) + row.command.map(command)).indented(2);
-        }
+        document += words::details(report, variants, view.is_verbose && view.is_terminal());
         document += harms
             .and_then(too_few_seeds_note)
             .map(|note| gap() + paragraph(note));
@@ -61,12 +55,8 @@ pub fn document(
     }
 
     if let Some((label, change)) = words::best(variants) {
-        let instructions = words::instructions(report, change).into_iter();
         document += heading(RichText::bold(format!("To apply \"{label}\"")));
-        document += instructions
-            .map(fix::instruction)
-            .collect::<Document>()
-            .indented(2);
+        document += words::instructions(report, change).indented(2);
     }
     document += recipe::sections(words::recipes(variants));
 
@@ -75,17 +65,6 @@ pub fn document(
         document += gap() + warning(text);
     }
     document + view.is_page().then(|| charts(report, variants))
-}
-
-fn list_standings(standings: &Standings) -> Document {
-    let mut text = paragraph(&standings.answer).classed("answer");
-    for case in &standings.cases {
-        if !case.name.is_empty() {
-            text += paragraph(&case.name);
-        }
-        text += list(&case.unbeaten);
-    }
-    text + gap()
 }
 
 fn charts(report: &CompareReport, variants: &VariantComparison) -> Document {

@@ -10,15 +10,14 @@ use super::over_time::{self, ChartedRow};
 use crate::output::{ReportView, Style};
 use crate::render::document::html::anchor;
 use crate::render::document::{
-    Document, RichText, Table, command, fact, gap, heading, line, list, paragraph, subheading,
-    title, warning, wide_paragraph,
+    Document, ListMarker, RichText, Table, command, fact, gap, heading, line, list, paragraph,
+    subheading, title, warning, wide_paragraph,
 };
 use crate::render::report::command_line;
 use crate::render::text::comparison::conclusion::{
     conclusion, flagged_by, next_command, sentences,
 };
-use crate::render::text::comparison::harm_table;
-use crate::render::text::comparison::harms::too_few_seeds_note;
+use crate::render::text::comparison::harms::{harm_table, too_few_seeds_note};
 use crate::render::text::comparison::rows::{self, ComparisonRow};
 use crate::render::text::format::{count, grouped, share, unvalidated_row};
 use crate::render::text::programs;
@@ -41,7 +40,6 @@ pub fn document(view: ReportView, report: &CompareReport, warnings: &[Vec<String
         // The report of an earlier release has no table of harms.
         let harms = report.tables.get(index);
         document += overview(
-            view,
             scenario,
             harms,
             warnings.get(index).map_or(&[], Vec::as_slice),
@@ -55,17 +53,15 @@ pub fn document(view: ReportView, report: &CompareReport, warnings: &[Vec<String
     document
 }
 
-/// Returns the table of harms, the conclusion, the warnings and the next command.
+/// Returns the conclusion, the table of harms, the warnings and the next command.
 fn overview(
-    view: ReportView,
     scenario: &ScenarioComparison,
     harms: Option<&HarmTable>,
     warnings: &[String],
 ) -> Document {
-    let mut overview = Document::from(harms.map(|harms| harm_table::document(view, harms)));
-    overview += gap() + paragraph(conclusion(scenario, harms)).classed("answer");
-    let sentences = sentences(scenario, harms).into_iter();
-    overview += list(sentences.map(|(version, words)| format!("{version}: {words}")));
+    let mut overview = paragraph(conclusion(scenario, harms)).classed("answer");
+    overview += harms.map(|harms| gap() + harm_table(harms) + gap());
+    overview += sentences(scenario, harms);
 
     for column in &scenario.versions {
         if let Ok(real) = Behaviour::of_results(&column.version)
@@ -137,15 +133,6 @@ fn difference_tables(
     let name = format!("Difference from {}", first.version);
     let names = others.iter().map(|other| &*other.version).collect_vec();
 
-    // An interval makes a cell wide, so a terminal has a table for each version.
-    let mut separate = Document::default();
-    for (index, other) in names.iter().enumerate() {
-        let mut table = Table::new(&name).text(other).number("");
-        for row in &rows {
-            table.row([row[0].clone(), row[index + 1].clone()]);
-        }
-        separate += gap() + table;
-    }
     let joint = tabulate(&format!("{}: {name}", scenario.scenario), "", &names, rows);
 
     let intervals = &report.intervals;
@@ -157,14 +144,14 @@ fn difference_tables(
     section += view
         .is_page()
         .then(|| differences::panels(first, others, harms));
-    section += Document::from(joint).or_in_terminal(separate);
+    section += joint;
     section + gap() + wide_paragraph(RichText::styled(Style::Faint, method))
 }
 
-fn tabulate(caption: &str, corner: &str, heads: &[&str], rows: Vec<ComparisonRow>) -> Table {
+fn tabulate(caption: &str, corner: &str, heads: &[&str], rows: Vec<ComparisonRow>) -> Document {
     let mut table = Table::new(caption).text(corner).numbers(heads).wide();
     table.rows = rows;
-    table
+    Document::from(table).indented(2)
 }
 
 /// Lists the run with the most findings of each check and behaviour, with its replay command.
@@ -185,7 +172,7 @@ fn worst_runs(scenario: &ScenarioComparison) -> Document {
                 column.version
             );
             let replay = command_line::for_seed("replay", &file, seed, &column.version);
-            runs += (paragraph(words) + command(replay)).item();
+            runs += (paragraph(words) + command(replay)).item(ListMarker::Plain);
         }
     }
     runs

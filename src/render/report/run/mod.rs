@@ -1,13 +1,12 @@
 //! The page of a run: the terminal's first screen, the charts, the findings and the timeline.
 
 mod capture;
-mod findings;
 mod logs;
 mod overview;
 mod side_by_side;
 mod timeline;
 
-pub use capture::{RunPageData, capture, capture_verified};
+pub use capture::{RunPageCollector, RunPageData, capture, capture_verified};
 pub use side_by_side::{SideBySideRuns, page as side_by_side_page};
 
 use rebound_batch::baseline::FindingWithStatus;
@@ -48,7 +47,12 @@ pub fn page(data: &RunPageData, since: &[FindingWithStatus]) -> HtmlPage {
     }
 
     body += timeline::section(data);
-    body += findings::section(&context.causes(VIEW, report), details.is_some());
+    body += heading("Findings")
+        + report
+            .findings
+            .is_empty()
+            .then(|| paragraph("No check found anything."));
+    body += run::list_findings(&context.causes(VIEW, report), details.is_some());
     body += details.map(|details| details.logs.section());
     body += figures(data).folded("Figures and hashes");
 
@@ -65,7 +69,10 @@ pub fn excerpt(case: &RunSpec) -> Result<Document, Failure> {
     let run = capture(&case.recorded()?, no_events)?;
     let details = run.details.as_ref().map_err(Failure::usage)?;
 
-    let caption = format!("Seed {}. Faults are shaded.", case.seed);
+    let caption = format!(
+        "Seed {}. Faults are shaded. It is one of the row's runs.",
+        case.seed
+    );
     let chart = (!details.chart.is_empty())
         .then(|| run_figure(&details.chart, &run.report.scenario, &caption));
     Ok(Document::from(chart) + overview::story(&details.story))

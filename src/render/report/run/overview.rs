@@ -103,6 +103,10 @@ pub fn story(story: &StoryDiagram) -> Document {
         figure.story {
             figcaption { (name) }
             (image(&name, &story.main))
+            @if let Some(svg) = &story.failover {
+                p { "Later, the failover:" }
+                (image("The failover", svg))
+            }
             @if let Some(svg) = &story.earlier {
                 details { summary { "Earlier events" } (image(&format!("{name} earlier"), svg)) }
             }

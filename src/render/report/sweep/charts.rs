@@ -37,37 +37,23 @@ pub fn verdicts(report: &SweepReport) -> Document {
 }
 
 /// Renders the histogram of commands by number of redirects and bounces.
-pub fn chains(report: &SweepReport) -> Document {
+pub fn chains(report: &SweepReport, detail: &SweepDetailReport) -> Document {
     if report.hops.total == 0 {
         return Document::default();
     }
 
-    let (name, x_label, caption, kinds) = match &report.detail {
-        Some(detail) => (
-            "Redirects and bounces per command",
-            "redirects, bounces of one command",
-            "Commands that ended, by number of redirects and by number of bounces, if they \
-             had any. Heights are logarithmic.",
-            vec![
-                ("redirects", "hops", histogram_bins(&detail.chains)),
-                ("bounces", "bounces", histogram_bins(&detail.bounces)),
-            ],
-        ),
-        None => (
-            "Redirects per command",
-            "redirects of one command",
-            "Commands by number of redirects. Heights are logarithmic, and the last column \
-             includes all higher counts.",
-            vec![("redirects", "hops", from_histogram(report))],
-        ),
-    };
-
+    let kinds = [
+        ("redirects", "hops", histogram_bins(&detail.chains)),
+        ("bounces", "bounces", histogram_bins(&detail.bounces)),
+    ];
     let axes = HistogramAxes {
-        x_label,
+        x_label: "redirects, bounces of one command",
         unit: AxisUnit::Count,
         y_label: "commands",
     };
-    let figure = histogram_figure(name, caption, axes, &kinds);
+    let caption = "Commands that ended, by number of redirects and by number of bounces, if they \
+                   had any. Heights are logarithmic.";
+    let figure = histogram_figure("Redirects and bounces per command", caption, axes, &kinds);
     heading("Redirects per command") + figure
 }
 
@@ -148,23 +134,6 @@ fn histogram_bins(buckets: &[HistogramBucket]) -> Vec<HistogramBucket> {
         ..*bucket
     };
     buckets.iter().map(column).collect()
-}
-
-fn from_histogram(report: &SweepReport) -> Vec<HistogramBucket> {
-    let last = report.hops.histogram.len().saturating_sub(1);
-    let counts = report.hops.histogram.iter().enumerate();
-    let column = |(place, count): (usize, &u64)| {
-        let from = place as u64;
-        let open = place == last && place > 0;
-        let to = if open { report.hops.max_chain } else { from };
-        HistogramBucket {
-            from,
-            to: to.max(from).saturating_add(1),
-            count: *count,
-        }
-    };
-    let used = counts.filter(|(_, count)| **count > 0);
-    used.map(column).collect()
 }
 
 /// Renders a note on how to get the charts that need `--detail`.

@@ -8,11 +8,10 @@ use rebound_advice::report::FindingFix;
 use rebound_batch::baseline::FindingWithStatus;
 use rebound_sim::results::SweepReport;
 
-use super::command_line::for_seed_of;
 use crate::output::ReportView;
-use crate::render::document::{Document, RichText, fact, heading, next_command, paragraph, title};
+use crate::render::document::{Document, RichText, fact, heading, title};
 use crate::render::html::{self, HtmlPage};
-use crate::render::text::summary::{OneScreenReport, worst_seed};
+use crate::render::text::summary::OneScreenReport;
 use crate::render::text::sweep::{SweepFigures, opening, requested_seeds, verdict};
 use crate::render::text::{baseline, fix, programs};
 pub use json::SweepWithFix;
@@ -54,19 +53,14 @@ pub fn page(report: &SweepReport, causes: Document, figures: Document) -> HtmlPa
     let verdict = verdict(report);
     let mut body = title(RichText::from(&name) + ": " + RichText::verdict(verdict, verdict.name()));
     body += causes;
-
-    let worst = worst_seed::of_sweep(report, None).map(|seed| seed.to_string());
-    let seed = worst.as_ref().unwrap_or(&report.seeds.from);
-    body += next_command(
-        format!("Start with seed {seed}:"),
-        for_seed_of("run", report, seed),
-    );
-    body += paragraph("The same command explains any other seed on this page.");
-
     body += heading("Figures") + charts::verdicts(report) + figures;
-    body += flagged_vs_clean::section(report) + charts::chains(report);
+    body += flagged_vs_clean::section(report);
     body += match &report.detail {
-        Some(detail) => charts::outages(report, detail) + charts::redirects(&detail.redirects),
+        Some(detail) => {
+            charts::chains(report, detail)
+                + charts::outages(report, detail)
+                + charts::redirects(&detail.redirects)
+        }
         None => charts::without_detail(report),
     };
 

@@ -9,11 +9,13 @@ use rebound_batch::compare::{
     FindingChange, FindingTrend, HarmTable, Metric, MetricUnit, ScenarioComparison, VersionResults,
 };
 use rebound_sim::results::{CheckId, VerdictCounts};
-use rebound_sim::scenario::{scenario_arguments, shell_word};
+use rebound_sim::scenario::scenario_arguments;
 
 use super::harms::{changes_of, describe_changes};
 use super::rows::{ComparisonRow, against_first, change, mean, row_of_numbers, spread};
-use crate::render::text::format::{count, detection_limit, grouped, version_options};
+use crate::render::document::{Document, list};
+use crate::render::report::command_line::for_seed;
+use crate::render::text::format::{count, detection_limit, grouped};
 use crate::render::text::summary::step_count;
 
 /// A difference below this fraction of the baseline's mean is negligible.
@@ -33,7 +35,7 @@ pub(super) const COSTS: [Metric; 9] = [
 ];
 
 /// Returns the checks with a finding under any behaviour, most frequent first.
-pub fn checks(scenario: &ScenarioComparison) -> Vec<&str> {
+fn checks(scenario: &ScenarioComparison) -> Vec<&str> {
     let mut runs: BTreeMap<&str, u64> = BTreeMap::new();
     for (check, found) in scenario.versions.iter().flat_map(|column| &column.findings) {
         *runs.entry(check).or_default() += found.runs;
@@ -149,20 +151,13 @@ pub(super) fn run_command(
     column: &VersionResults,
     seed: &str,
 ) -> String {
-    format!(
-        "rebound run {} --seed {} {}",
-        scenario_arguments(&scenario.scenario_path, &scenario.overrides_to_reproduce()),
-        shell_word(seed),
-        version_options(&column.version)
-    )
+    let file = scenario_arguments(&scenario.scenario_path, &scenario.overrides_to_reproduce());
+    for_seed("run", &file, seed, &column.version)
 }
 
-/// Returns each behaviour's name with a summary of its findings and costs. The reports of earlier
+/// Lists each behaviour with a summary of its findings and costs. The reports of earlier
 /// releases have no `harms`.
-pub fn sentences<'a>(
-    scenario: &'a ScenarioComparison,
-    harms: Option<&HarmTable>,
-) -> Vec<(&'a str, String)> {
+pub fn sentences(scenario: &ScenarioComparison, harms: Option<&HarmTable>) -> Document {
     let columns = &scenario.versions;
     let sentences = columns.iter().enumerate().map(|(index, column)| {
         let changes = changes_of(harms, index);
@@ -174,9 +169,9 @@ pub fn sentences<'a>(
                 changes.unwrap_or_default(),
             ));
         }
-        (column.version.as_str(), sentences.join(" "))
+        format!("{}: {}", column.version, sentences.join(" "))
     });
-    sentences.collect()
+    list(sentences)
 }
 
 /// Returns the sentences about a behaviour's verdicts and findings. With `changes`, they compare

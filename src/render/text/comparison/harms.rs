@@ -3,17 +3,21 @@
 use std::cmp::Reverse;
 
 use itertools::Itertools;
-use rebound_batch::compare::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable};
+use rebound_batch::compare::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable, Metric};
 
 use crate::output::Style;
-use crate::render::document::{Cell, RichText, Table};
+use crate::render::document::{Cell, Document, RichText, Table, gap, paragraph};
 use crate::render::text::format::{count, grouped, short_span};
+use crate::render::text::own_versions;
 
 /// The mark of a count that the runs could not establish.
 const UNKNOWN: &str = "?";
 
 /// The mark of a cell with nothing to report.
 const NOTHING: &str = "-";
+
+/// The words for the length of an outage from which a client never recovered.
+pub(super) const ENDLESS: &str = "without end";
 
 /// Returns the line of a bounce, an error or wrong data.
 fn harm(text: String) -> RichText {
@@ -34,18 +38,19 @@ fn of_count(count: Option<u64>, suffix: &str) -> RichText {
     }
 }
 
-/// Every failover has a wait, so it gets no colour.
-fn of_wait(nanos: Option<u64>) -> RichText {
+/// Every failover has a wait, so one that ends gets no colour.
+fn of_wait(group: &GroupHarm, outage: Metric, nanos: Option<u64>) -> RichText {
     match nanos {
         None => absent(NOTHING),
+        Some(_) if group.endless.contains(outage.name()) => harm(ENDLESS.to_owned()),
         Some(0) => absent("0"),
         Some(nanos) => short_span(nanos).into(),
     }
 }
 
-/// Returns the table and the explanation of its cells. A single client group gets a column for each
+/// Returns the table with its caption and its notes. A single client group gets a column for each
 /// kind of harm. Several groups get a column each, which lists the harm that they have suffered.
-pub fn tabulate(harms: &HarmTable) -> (Table, String) {
+pub fn harm_table(harms: &HarmTable) -> Document {
     // The scenarios of `--side-by-side` need not have the same groups.
     let groups = harms.rows.iter().flat_map(|row| &row.groups);
     let names: Vec<&str> = groups.map(|group| &*group.group).unique().collect();
@@ -53,6 +58,7 @@ pub fn tabulate(harms: &HarmTable) -> (Table, String) {
     let has_inconclusive = harms.rows.iter().any(|row| row.inconclusive > 0);
 
     let mut table = Table::new("The harm to the clients")
+        .compact()
         .text("")
         .number("flagged runs");
     if has_inconclusive {
@@ -71,9 +77,19 @@ pub fn tabulate(harms: &HarmTable) -> (Table, String) {
         table.texts(&names)
     };
 
+    let mut last_case = "";
     for row in &harms.rows {
+        // Only the rows of a grid have a case.
+        let (case, choice) = match &row.standing {
+            Some(standing) => (&*standing.case, &standing.choice),
+            None => ("", &row.label),
+        };
+        if case != std::mem::replace(&mut last_case, case) {
+            table.row([case]);
+        }
+
         let mut cells = vec![
-            vec![RichText::from(&row.label)],
+            vec![RichText::from(choice)],
             vec![of_count(Some(row.flagged), "")],
         ];
         if has_inconclusive {
@@ -86,12 +102,13 @@ pub fn tabulate(harms: &HarmTable) -> (Table, String) {
                 None => cells.push(vec![absent("absent")]),
             }
         }
-        cells.resize_with(table.columns.len(), Vec::new);
         table.row(cells.into_iter().map(Cell::of_lines));
     }
 
-    let caption = caption(harms, &table, has_one_group);
-    (table, caption)
+    let caption = paragraph(caption(harms, &table, has_one_group)).classed("note");
+    let mut document = Document::from(table).indented(2).classed("harms") + gap() + caption;
+    document += stale_read_note(harms).map(|note| paragraph(note).classed("caveat"));
+    document + harms.own_versions.as_ref().map(own_versions::note)
 }
 
 fn cells_of_harms(group: &GroupHarm) -> [Vec<RichText>; 6] {
@@ -101,8 +118,8 @@ fn cells_of_harms(group: &GroupHarm) -> [Vec<RichText>; 6] {
     }
     [
         vec![of_count(group.bounced_clients, "")],
-        vec![of_wait(group.read_wait_ns)],
-        vec![of_wait(group.write_wait_ns)],
+        vec![of_wait(group, Metric::ReadOutage, group.read_wait_ns)],
+        vec![of_wait(group, Metric::WriteOutage, group.write_wait_ns)],
         vec![of_count(group.lost_writes, "")],
         vec![of_count(group.stale_reads, "")],
         errors,
@@ -124,14 +141,14 @@ fn cell_of_group(group: &GroupHarm) -> Vec<RichText> {
     .collect();
     lines.extend(error_lines(group));
 
-    let waits = match (group.read_wait_ns, group.write_wait_ns) {
-        (Some(reads), Some(writes)) => vec![("reads wait", reads), ("writes wait", writes)],
-        (Some(nanos), None) | (None, Some(nanos)) => vec![("waits", nanos)],
-        (None, None) => Vec::new(),
-    };
-    for (words, nanos) in waits {
-        if nanos > 0 {
-            lines.push(format!("{words} {}", short_span(nanos)).into());
+    let has_both = group.read_wait_ns.is_some() && group.write_wait_ns.is_some();
+    for (words, outage, nanos) in [
+        ("reads wait ", Metric::ReadOutage, group.read_wait_ns),
+        ("writes wait ", Metric::WriteOutage, group.write_wait_ns),
+    ] {
+        if nanos > Some(0) {
+            let words = if has_both { words } else { "waits " };
+            lines.push(RichText::from(words) + of_wait(group, outage, nanos));
         }
     }
 
@@ -173,7 +190,7 @@ fn caption(table: &HarmTable, cells: &Table, has_one_group: bool) -> String {
 }
 
 /// Warns of the rows that allow stale reads and show none, since they would look best.
-pub fn stale_read_note(table: &HarmTable) -> Option<String> {
+fn stale_read_note(table: &HarmTable) -> Option<String> {
     let shows_none = |row: &&HarmRow| {
         let mut counts = row.groups.iter().filter_map(|group| group.stale_reads);
         row.allows_stale_reads && counts.all(|count| count == 0)

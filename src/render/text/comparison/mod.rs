@@ -1,7 +1,6 @@
 //! The text of a comparison, shared by the terminal, Markdown and HTML outputs.
 
 pub mod conclusion;
-pub mod harm_table;
 pub mod harms;
 pub mod rows;
 pub mod standings;

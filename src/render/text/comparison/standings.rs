@@ -2,31 +2,15 @@
 
 use itertools::Itertools;
 use rebound_batch::compare::{
-    CompareReport, HarmRow, Metric, MetricUnit, RowStanding, VersionResults,
+    CompareReport, HarmRow, HarmTable, Metric, MetricUnit, RowStanding, VersionResults,
 };
 use rebound_trial::chance::DECIDING_SEEDS;
 
 use super::conclusion::{COSTS, describe_verdicts};
-use super::harms::too_few_seeds_note;
+use super::harms::{ENDLESS, too_few_seeds_note};
 use super::rows::{spread, sum, value};
 use super::variants::name;
-
-/// The unbeaten rows of a comparison as text.
-pub struct Standings {
-    /// The sentences about all cases together.
-    pub answer: String,
-    pub is_grid: bool,
-    /// Empty for a grid in which no row is beaten.
-    pub cases: Vec<CaseStandings>,
-}
-
-/// The unbeaten rows of one case.
-pub struct CaseStandings {
-    /// Empty if there is only one case.
-    pub name: String,
-    /// The sentences about each unbeaten row.
-    pub unbeaten: Vec<String>,
-}
+use crate::render::document::{Document, gap, list, paragraph};
 
 /// One row with its results.
 struct RankedRow<'a> {
@@ -35,60 +19,56 @@ struct RankedRow<'a> {
     results: &'a VersionResults,
 }
 
-impl Standings {
-    /// Returns `None` for `--suggest`, and for the reports of earlier releases.
-    pub fn of(report: &CompareReport) -> Option<Standings> {
-        let table = report.tables.first()?;
-        let mut rows = Vec::new();
-        for (harm, scenario) in table.rows.iter().zip(&report.scenarios) {
-            rows.push(RankedRow {
-                standing: harm.standing.as_ref()?,
-                harm,
-                results: scenario.versions.first()?,
-            });
-        }
+/// Returns `true` if the rows belong to several cases.
+pub fn is_grid(table: &HarmTable) -> bool {
+    let standings = table.rows.iter().filter_map(|row| row.standing.as_ref());
+    !standings.map(|standing| &standing.case).all_equal()
+}
 
-        let cases = rows.chunk_by(|row, next| row.standing.case == next.standing.case);
-        let cases = cases.map(|rows| {
-            let unbeaten = rows.iter().filter(|row| row.is_unbeaten());
-            CaseStandings {
-                name: rows[0].standing.case.clone(),
-                unbeaten: unbeaten.map(RankedRow::describe).collect(),
-            }
+/// Returns `None` for `--suggest`, and for the reports of earlier releases.
+pub fn document(report: &CompareReport) -> Option<Document> {
+    let table = report.tables.first()?;
+    let mut rows = Vec::new();
+    for (harm, scenario) in table.rows.iter().zip(&report.scenarios) {
+        rows.push(RankedRow {
+            standing: harm.standing.as_ref()?,
+            harm,
+            results: scenario.versions.first()?,
         });
-        let mut cases: Vec<CaseStandings> = cases.collect();
-        let is_grid = cases.len() > 1;
-        let is_ranked = !rows.iter().all(RankedRow::is_unbeaten);
-
-        let mut answer = String::new();
-        let is_undecided = !is_ranked && too_few_seeds_note(table).is_some();
-        if report.seeds.done < DECIDING_SEEDS || is_undecided {
-            answer += &format!(
-                "The seeds are too few to rank the rows. It takes {DECIDING_SEEDS} seeds with a \
-                 difference to show that a row is beaten: run more with --seeds. "
-            );
-        }
-        if is_grid {
-            answer += &in_every_case(&rows, "clean", RankedRow::is_clean);
-        }
-        if !is_grid {
-            answer += "No other row beats these in every harm:";
-        } else if is_ranked {
-            answer += &in_every_case(&rows, "unbeaten", RankedRow::is_unbeaten);
-            answer += "In each case, no other row beats these in every harm:";
-        } else {
-            answer += "These runs show no row to be beaten.";
-            if rows.iter().any(|row| row.standing.is_hand_over_untested) {
-                answer += " In some rows, no request tested the hand-over.";
-            }
-            cases.clear();
-        }
-        Some(Standings {
-            answer,
-            is_grid,
-            cases,
-        })
     }
+    let is_ranked = !rows.iter().all(RankedRow::is_unbeaten);
+
+    let mut answer = String::new();
+    let is_undecided = !is_ranked && too_few_seeds_note(table).is_some();
+    if report.seeds.done < DECIDING_SEEDS || is_undecided {
+        answer += &format!(
+            "The seeds are too few to rank the rows. It takes {DECIDING_SEEDS} seeds with a \
+             difference to show that a row is beaten: run more with --seeds. "
+        );
+    }
+    if is_grid(table) {
+        answer += &in_every_case(&rows, "clean", RankedRow::is_clean);
+    }
+    if !is_grid(table) {
+        answer += "No other row beats these in every harm:";
+    } else if is_ranked {
+        answer += &in_every_case(&rows, "unbeaten", RankedRow::is_unbeaten);
+        answer += "In each case, no other row beats these in every harm:";
+    } else {
+        answer += "These runs show no row to be beaten.";
+        if rows.iter().any(|row| row.standing.is_hand_over_untested) {
+            answer += " In some rows, no request tested the hand-over.";
+        }
+        rows.clear();
+    }
+
+    let mut text = paragraph(answer).classed("answer");
+    for case in rows.chunk_by(|row, next| row.standing.case == next.standing.case) {
+        let unbeaten = case.iter().filter(|row| row.is_unbeaten());
+        text += is_grid(table).then(|| paragraph(&case[0].standing.case));
+        text += list(unbeaten.map(RankedRow::describe));
+    }
+    Some(text + gap())
 }
 
 /// Names the choices whose rows all have a `quality`.
@@ -136,6 +116,10 @@ impl RankedRow<'_> {
         }
 
         let cost = |metric: Metric| {
+            let mut groups = self.harm.groups.iter();
+            if groups.any(|group| group.endless.contains(metric.name())) {
+                return Some(format!("{} {ENDLESS}", name(metric)));
+            }
             let figure = match metric.unit() {
                 MetricUnit::Nanos => spread(results, metric).max,
                 MetricUnit::Runs | MetricUnit::Count => sum(results, metric),

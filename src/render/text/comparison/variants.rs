@@ -11,9 +11,9 @@ use rebound_recipes::RecipeExcerpt;
 use rebound_sim::scenario::{scenario_arguments, shell_word};
 
 use super::conclusion::{next_command, run_command};
-use super::harms::{changes_of, describe_changes};
+use super::harms::{ENDLESS, changes_of, describe_changes};
 use super::rows::{difference, mean};
-use crate::render::document::Table;
+use crate::render::document::{Document, RichText, Table, command, heading, paragraph, paragraphs};
 use crate::render::text::fix;
 use crate::render::text::format::{count, unvalidated, version_options};
 
@@ -86,18 +86,19 @@ pub fn labels(variants: &VariantComparison) -> Vec<String> {
     variants.rows.iter().enumerate().map(label).collect()
 }
 
-pub fn means(variants: &VariantComparison) -> Table {
+pub fn means(variants: &VariantComparison) -> Document {
     let mut table = Table::new("Means per run").text("").numbers(HEADS).wide();
     for (label, row) in labels(variants).into_iter().zip(&variants.rows) {
         let cells = COLUMNS.map(|metric| format_cell(metric, row.figure(metric)));
         table.row([label].into_iter().chain(cells));
     }
-    table
+    Document::from(table).indented(2)
 }
 
 fn format_cell(metric: Metric, figure: Option<&VariantMetricStats>) -> String {
     let Some(figure) = figure else {
-        return "not counted".to_owned();
+        let is_loss = metric == Metric::LostWrites;
+        return if is_loss { "not counted" } else { ENDLESS }.to_owned();
     };
     let margin = (figure.high - figure.mean).max(figure.mean - figure.low);
     let value = mean(metric.unit(), figure.mean);
@@ -153,24 +154,11 @@ pub fn conclusion(variants: &VariantComparison) -> Option<String> {
     })
 }
 
-/// The paragraph about one row.
-pub struct RowDetails {
-    pub label: String,
-    /// The comparison with the baseline. Empty for the baseline itself.
-    pub notes: Vec<String>,
-    /// The command that repeats the row's worst run, or else its first. A suggestion has none.
-    pub command: Option<String>,
-}
-
-/// Returns the paragraph of each row that has one. `verbose` covers every metric, and adds the
+/// Returns the section of each row that has one. `verbose` covers every metric, and adds the
 /// interval of each difference.
-pub fn details(
-    report: &CompareReport,
-    variants: &VariantComparison,
-    verbose: bool,
-) -> Vec<RowDetails> {
+pub fn details(report: &CompareReport, variants: &VariantComparison, verbose: bool) -> Document {
     let harms = report.tables.first();
-    let mut all = Vec::new();
+    let mut all = Document::default();
     let mut baseline = 0;
     for (index, (label, scenario)) in labels(variants)
         .into_iter()
@@ -178,34 +166,28 @@ pub fn details(
         .enumerate()
     {
         let mut figures = variants.rows[index].figures.values();
-        let notes = if figures.all(|figure| figure.against_first.is_none()) {
+        let row = &variants.rows[index];
+        let mut body = Document::default();
+        if figures.all(|figure| figure.against_first.is_none()) {
             baseline = index;
-            Vec::new()
         } else {
             let changes = changes_of(harms, index).unwrap_or_default();
-            notes(
-                &variants.rows[baseline],
-                &variants.rows[index],
-                changes,
-                verbose,
-            )
-        };
+            body += paragraphs(notes(&variants.rows[baseline], row, changes, verbose));
+            body += row
+                .change
+                .as_ref()
+                .filter(|change| change.recommended)
+                .map(fix::steps);
+        }
 
-        let mut command = None;
+        // It repeats the row's worst run, or else its first.
         if variants.search.is_none()
             && let Some(column) = scenario.versions.first()
         {
             let first_run = || run_command(scenario, column, &report.seeds.from);
-            command = Some(next_command(scenario).unwrap_or_else(first_run));
+            body += command(next_command(scenario).unwrap_or_else(first_run));
         }
-
-        if !notes.is_empty() || command.is_some() {
-            all.push(RowDetails {
-                label,
-                notes,
-                command,
-            });
-        }
+        all += body.indented(2).below(heading(RichText::bold(label)));
     }
     all
 }
@@ -278,13 +260,13 @@ fn notes(
         if !change.cost.is_empty() {
             effects.push(format!("Cost: {}", change.cost));
         }
-        if change.recommended {
-            effects.extend(fix::steps(change));
-        } else if change.is_trade_off {
-            effects.push("Not recommended: it adds a worse harm than it reduces.".to_owned());
-        } else {
-            effects
-                .push("Not recommended: it has no clear gain, or it loses more writes.".to_owned());
+        if !change.recommended {
+            let reason = if change.is_trade_off {
+                "it adds a worse harm than it reduces"
+            } else {
+                "it has no clear gain, or it loses more writes"
+            };
+            effects.push(format!("Not recommended: {reason}."));
         }
     }
     effects
@@ -302,11 +284,8 @@ pub fn discarded(variants: &VariantComparison) -> Vec<String> {
     reasons.into_iter().map(sentence).collect()
 }
 
-/// Returns the instructions that apply `change`: sentences, each with the lines to copy.
-pub fn instructions(
-    report: &CompareReport,
-    change: &SuggestedScenarioChange,
-) -> Vec<(String, Vec<String>)> {
+/// Returns the instructions that apply `change`.
+pub fn instructions(report: &CompareReport, change: &SuggestedScenarioChange) -> Document {
     let mut instructions = fix::file_edits(change);
 
     if let Some(baseline) = report.scenarios.first()
@@ -318,7 +297,7 @@ pub fn instructions(
             Some(version) => format!("--version {}", shell_word(version)),
             None => version_options(&column.version),
         };
-        let command = format!(
+        let text = format!(
             "rebound run {} --seed {} {servers}",
             scenario_arguments(&baseline.scenario_path, &overrides),
             shell_word(&report.seeds.from),
@@ -328,7 +307,7 @@ pub fn instructions(
         } else {
             "Then run:"
         };
-        instructions.push((run.to_owned(), vec![command]));
+        instructions += paragraph(run) + command(text).indented(2);
     }
     instructions
 }

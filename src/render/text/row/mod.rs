@@ -8,7 +8,7 @@ mod grouping;
 use std::cmp::Reverse;
 
 use rebound_batch::explain::{ExplainedOutage, WireExchange};
-use rebound_sim::results::Verdict;
+use rebound_sim::results::{Margin, Verdict};
 use rebound_sim::scenario::escape;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 use rebound_trial::judge::TrialResult;
@@ -195,10 +195,49 @@ impl RowFact {
             .collect()
     }
 
+    /// Says that a row's outage is not that of the `explained` run, if it is clearly longer.
+    pub fn of_worse_run(
+        row: Option<&FailoverFigures>,
+        explained: Option<&ExplainedOutage>,
+    ) -> Option<RowFact> {
+        let row = row?;
+        let own_ns = explained?.length_ns();
+        let note = format!(
+            "The row's outage is the worst of all its runs. This run, which the command replays, \
+             has one of {}.",
+            short_span(own_ns)
+        );
+        let differs = Margin::NOTABLE_WAIT.is_worse(row.harm.outage_ns, own_ns);
+        differs.then(|| RowFact::prose("note", &note))
+    }
+
     /// Returns the outage's length, and then its phases.
     pub fn of_outage(outage: &ExplainedOutage, verbose: bool) -> Vec<RowFact> {
         let mut facts = vec![RowFact::prose("outage", &outages::headline(outage))];
         facts.extend(RowFact::of_phases(outage, verbose));
         facts
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn details_of_a_milder_run_than_the_row_say_so() {
+        let outage = json!({
+            "group": "app", "client": "app/0", "of_writes": true, "since_ns": 0,
+            "until_ns": 10_000_000_000_u64, "ended": true, "phases": [],
+        });
+        let outage: ExplainedOutage = serde_json::from_value(outage).unwrap();
+        let note = |outage_ns| {
+            let mut row = FailoverFigures::default();
+            row.harm.outage_ns = outage_ns;
+            RowFact::of_worse_run(Some(&row), Some(&outage)).map(|fact| fact.text)
+        };
+        assert_eq!(note(10_000_000_000), None);
+        assert!(note(30_000_000_000).unwrap().ends_with("has one of 10s."));
     }
 }

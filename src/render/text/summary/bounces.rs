@@ -62,5 +62,5 @@ pub fn table(report: &RunReport, has_timeline: bool) -> Document {
             time(client.until_ns),
         ]);
     }
-    gap() + Document::from(table).classed("long")
+    gap() + Document::from(table).indented(2).classed("long")
 }

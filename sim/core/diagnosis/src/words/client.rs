@@ -121,10 +121,12 @@ impl Wording<'_> {
         match *activity {
             Idle => clause!("{name} had not sent its next command"),
             // The wire does not show that the failure is the reason for a real client's silence.
-            IdleAfter(_) if self.0.visit.is_some() => clause!("{name} had sent no such request"),
+            IdleAfter(_) if self.0.visit.is_some() => {
+                clause!("{name} had sent no request of the affected kind")
+            }
             IdleAfter(ref last) => {
                 clause!(
-                    "{name} had sent no such request since {}",
+                    "{name} had sent no request of the affected kind since {}",
                     self.failure(last, 1)
                 )
             }

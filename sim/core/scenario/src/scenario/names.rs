@@ -332,7 +332,7 @@ impl<'a> DisplayNames<'a> {
 }
 
 /// The occupant of a host.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum HostRole {
     /// A server.
     Node(NodeId),

@@ -202,12 +202,12 @@ impl DiagramBuilder {
     }
 
     /// Adds a note for each finding, except those about clients that are not shown. A condensed
-    /// diagram has one note for all of a client's findings with the same cause.
+    /// diagram has one note for all of a client's findings with the same cause, at the worst.
     fn add_findings(&mut self, report: &RunReport) {
         let window = self.filter.from..self.filter.until;
         let findings = report
-            .findings
-            .iter()
+            .worst_first()
+            .into_iter()
             .filter(|finding| window.contains(&Time(finding.at_ns)));
 
         // Findings are alike if they have the same check, cause and client.
@@ -430,6 +430,10 @@ impl Sink for DiagramBuilder {
 
     fn sent(&mut self, sending: &OutgoingMessage) {
         let OutgoingMessage { from, to, .. } = *sending;
+        let client = self.run.client_at(from).or(self.run.client_at(to));
+        if client.is_some_and(|client| !self.shows_client(client)) {
+            return;
+        }
         let Some((flight, can_arrive)) = self.run.on_sent(sending) else {
             return;
         };
@@ -440,7 +444,6 @@ impl Sink for DiagramBuilder {
         }
 
         let (kind, routine) = kinds::classify_message(&self.run, (from, to), sending.message);
-        let client = self.run.client_at(from).or(self.run.client_at(to));
         let attempt =
             client.and_then(|client| self.command_and_redirect_count(client, sending.message));
         let hosts = [from, to].into_iter();

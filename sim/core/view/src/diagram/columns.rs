@@ -8,7 +8,7 @@ use rebound_sim::sentinel::SentinelId;
 use rebound_sim::valkey::NodeId;
 
 /// The hosts that a column stands for.
-#[derive(Copy, Clone, PartialEq, Eq)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum ColumnSubject {
     Host(HostRole),
     /// All nodes outside the focus.

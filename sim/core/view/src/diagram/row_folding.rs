@@ -1,7 +1,7 @@
 //! Shortens a sequence diagram by collapsing repetitive rows.
 //!
 //! Commands that are served without delay become one row. So do the middle of a redirect chain and
-//! repetitions of one arrow. Routine messages are dropped unless they are slow or never arrive.
+//! repetitions of one message. Routine messages are dropped unless they are slow or never arrive.
 //! Unlike a story, a diagram is folded after the run, when every command's outcome is known.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +18,7 @@ use rebound_sim::client::{ClientId, CommandOutcome};
 /// its departure and arrival.
 pub(super) const SLOW: Duration = Duration::millis(100);
 
-/// Identical consecutive arrows shown before the rest are folded.
+/// The arrows of one message that are shown before the rest are folded.
 const REPEATS_SHOWN: u32 = 2;
 
 /// An element of the condensed diagram.
@@ -60,8 +60,18 @@ enum DiagramFoldReason {
     Chain(ClientId, u32),
     /// One client's commands that were served without delay.
     Served(ClientId),
-    /// Repetitions of one arrow.
-    Repeats,
+    /// Repetitions of the message of the entry with this index.
+    Repeats(usize),
+}
+
+/// The properties that the repetitions of a message share. Its senders may differ.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RepeatedMessage<'r> {
+    to: ColumnSubject,
+    label: &'r str,
+    is_lost: bool,
+    command: Option<(ClientId, u32)>,
+    hops_before: u32,
 }
 
 /// Returns the time of an entry's row: for an arrow its arrival, or else its departure.
@@ -114,7 +124,7 @@ pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedDiagramItem> {
         items: Vec::new(),
         open_folds: BTreeMap::new(),
         notable,
-        last_shown: None,
+        messages: BTreeMap::new(),
     };
     for index in indices {
         folder.take(index);
@@ -154,8 +164,8 @@ struct DiagramCondenser<'r> {
     open_folds: BTreeMap<DiagramFoldReason, usize>,
     /// The commands that are shown even if they were served.
     notable: BTreeSet<(ClientId, u32)>,
-    /// The latest entry shown, and the length of its run of identical arrows.
-    last_shown: Option<(usize, u32)>,
+    /// The first entry of each message since the last turn of events, and its number of arrows.
+    messages: BTreeMap<RepeatedMessage<'r>, (usize, u32)>,
 }
 
 impl DiagramCondenser<'_> {
@@ -164,35 +174,40 @@ impl DiagramCondenser<'_> {
         match self.fold_decision(entry) {
             DiagramFoldDecision::Drop => {}
             DiagramFoldDecision::Show => {
-                let again = self
-                    .last_shown
-                    .filter(|(last, _)| self.is_repeat(*last, index));
-                let times = again.map_or(0, |(_, times)| times);
-                if times >= REPEATS_SHOWN {
-                    return self.grow(DiagramFoldReason::Repeats, index, 0);
+                if let Some(first) = self.repeated_entry(index) {
+                    return self.grow(DiagramFoldReason::Repeats(first), index, 0);
                 }
-                if times == 0 {
-                    self.close_for(entry);
-                }
-                self.last_shown = Some((index, times + 1));
+                self.close_for(entry);
                 self.items.push(CondensedDiagramItem::Entry(index));
             }
             DiagramFoldDecision::Fold(kind, number) => self.grow(kind, index, number),
         }
     }
 
-    /// Returns `true` if two entries are arrows that differ only in time.
-    fn is_repeat(&self, one: usize, other: usize) -> bool {
-        let entries = &self.builder.entries;
-        match (&entries[one].content, &entries[other].content) {
-            (DiagramEntryContent::Arrow(one), DiagramEntryContent::Arrow(other)) => {
-                let ends = |arrow: &UnplacedArrow| (arrow.from, arrow.to);
-                let lost = |arrow: &UnplacedArrow| arrow.fate == ArrowOutcome::Lost;
-                ends(one) == ends(other) && one.label == other.label && lost(one) == lost(other)
+    /// Counts an arrow, and returns the first entry of its message once enough of them are shown.
+    fn repeated_entry(&mut self, index: usize) -> Option<usize> {
+        let entry = &self.builder.entries[index];
+        let arrow = match &entry.content {
+            DiagramEntryContent::Arrow(arrow) => arrow,
+            DiagramEntryContent::Note { look, .. } => {
+                // After a turn of events, the same message is news again.
+                if matches!(look, NoteStyle::Fault | NoteStyle::Healed | NoteStyle::Good) {
+                    self.messages.clear();
+                }
+                return None;
             }
-            (DiagramEntryContent::Arrow(_), DiagramEntryContent::Note { .. })
-            | (DiagramEntryContent::Note { .. }, _) => false,
-        }
+        };
+
+        let message = RepeatedMessage {
+            to: arrow.to,
+            label: &arrow.label,
+            is_lost: arrow.fate == ArrowOutcome::Lost,
+            command: entry.command(),
+            hops_before: entry.hops_before,
+        };
+        let (first, times) = self.messages.entry(message).or_insert((index, 0));
+        *times += 1;
+        (*times > REPEATS_SHOWN).then_some(*first)
     }
 
     fn fold_decision(&self, entry: &CandidateDiagramRow) -> DiagramFoldDecision {
@@ -229,7 +244,7 @@ impl DiagramCondenser<'_> {
         self.open_folds.retain(|kind, _| match kind {
             DiagramFoldReason::Chain(client, _) => owner.is_some_and(|owner| owner != *client),
             DiagramFoldReason::Served(client) => owner != Some(*client),
-            DiagramFoldReason::Repeats => false,
+            DiagramFoldReason::Repeats(_) => true,
         });
     }
 
@@ -240,7 +255,6 @@ impl DiagramCondenser<'_> {
         // A redirect chain ends the client's run of served commands.
         if let DiagramFoldReason::Chain(client, _) = kind {
             self.open_folds.remove(&DiagramFoldReason::Served(client));
-            self.last_shown = None;
         }
 
         let items = &mut self.items;
@@ -288,7 +302,7 @@ impl DiagramCondenser<'_> {
                 fold.count += u64::from(fold.counted.insert(number));
                 fold.bounces = false;
             }
-            DiagramFoldReason::Repeats => {
+            DiagramFoldReason::Repeats(_) => {
                 fold.count += 1;
                 fold.bounces = false;
                 fold.label.clone_from(&arrow.label);
@@ -322,7 +336,7 @@ impl DiagramCondenser<'_> {
                             let how = if fold.bounces { " back and forth" } else { "" };
                             format!("… {}{how}", format::count(fold.count, "more redirect"))
                         }
-                        DiagramFoldReason::Repeats => {
+                        DiagramFoldReason::Repeats(_) => {
                             let times = format::count(fold.count, "more time");
                             format!("… {}, {times}", fold.label)
                         }

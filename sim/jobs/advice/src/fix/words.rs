@@ -117,7 +117,21 @@ fn frequency(pairs: &PairedRuns, harm: TargetHarm) -> String {
 
     let [before, after] = pairs.totals(|run| run.has(harm).into()).map(grouped);
     let seeds = count(pairs.0.len() as u64, "seed");
-    format!("{subject} in {before} of {seeds} before, and in {after} after.")
+    let which = seed_ranges(pairs);
+    format!("{subject} in {before} of {seeds} ({which}) before, and in {after} after.")
+}
+
+/// Names the seeds as `--seeds` does, such as `0..12, 25`. A sweep has figures of other seeds.
+fn seed_ranges(pairs: &PairedRuns) -> String {
+    let seeds = pairs.0.iter().map(|pair| pair.before.report.seed.parse());
+    let seeds = Vec::from_iter(seeds.flatten().collect::<BTreeSet<u64>>());
+    let ranges = seeds
+        .chunk_by(|seed, next| next - seed == 1)
+        .map(|range| match *range {
+            [first, .., last] => format!("{first}..{}", u128::from(last) + 1),
+            _ => range[0].to_string(),
+        });
+    ranges.collect::<Vec<_>>().join(", ")
 }
 
 /// States how large the harm is, where the number of seeds does not show the gain.
