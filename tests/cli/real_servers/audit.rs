@@ -16,7 +16,7 @@ use super::exercise::{server_with_code, server_without};
 use super::{Workspace, assert_has, server};
 
 /// A replica misses about 50 kB of writes, which the default backlog holds.
-const BROKEN_LINK: &str = r#"{
+pub(super) const BROKEN_LINK: &str = r#"{
   "name": "broken-link",
   "config": {"repl-diskless-sync-delay": "0s", "value-size": 4096},
   "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],

@@ -16,6 +16,7 @@ mod containers;
 mod coverage;
 mod disks;
 mod dns;
+mod documents;
 mod exercise;
 mod expectations;
 mod explanations;
