@@ -23,8 +23,6 @@ use crate::render::text::fix::numbered_steps;
 use crate::render::text::recipe;
 use crate::writer;
 
-pub const IN_ORDER: &str = "Each builds on the earlier ones.";
-
 const ORDER: &str = "Follow the sections in this order. Each change was measured on top of the earlier \
     ones, and may do harm without them. Run the commands for files in the folder in which Rebound ran.";
 

@@ -84,7 +84,7 @@ impl InitReport {
         let mut text = paragraphs(&self.conclusion());
         text += (!view.is_verbose).then(|| self.brief_caveats());
         if let Some(file) = &self.changes_file {
-            let order = changes::IN_ORDER;
+            let order = "Each builds on the earlier ones.";
             text += wide_paragraph(format!("The steps of each change are in {file}. {order}"));
         }
         if !view.is_quiet {

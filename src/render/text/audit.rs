@@ -120,11 +120,6 @@ pub fn title(finding: &AuditFinding) -> String {
     }
 }
 
-/// Names the known hazard that a single run looks like.
-pub fn hazard_sentence(title: &str) -> String {
-    format!("This looks like the known hazard \"{title}\".")
-}
-
 /// Says how often a finding occurred.
 pub fn frequency(finding: &AuditFinding) -> String {
     let further = finding.evidence.seeds;

@@ -15,7 +15,7 @@ use super::summary::causes::RunCauses;
 use super::summary::{
     Abbreviations, OneScreenReport, PartRank, SummaryOpening, bounces, outages, owners, traffic,
 };
-use super::{audit, chart, executions, fix, latency, programs, required_steps};
+use super::{chart, executions, fix, latency, programs, required_steps};
 use crate::output::ReportView;
 use crate::render::document::{
     Document, RichText, command, fact, fact_with, gap, line, lines, next_command, paragraph, title,
@@ -218,7 +218,8 @@ pub fn add_remarks(
     }
 
     if let Some(title) = context.hazard {
-        layout.required(gap() + paragraph(audit::hazard_sentence(title)));
+        let sentence = format!("This looks like the known hazard \"{title}\".");
+        layout.required(gap() + paragraph(sentence));
     }
 
     let others = context.warnings.iter();

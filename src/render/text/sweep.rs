@@ -6,7 +6,7 @@ use rebound_sim::results::{ChainLengthBucket, SweepReport, TruncatedSeedList, Ve
 use rebound_sim::scenario::programs::ProgramReport;
 
 use super::format::{
-    RunOrSweepMetrics, abridged, count, figure_rows, grouped, not_judged_row, share,
+    RunOrSweepMetrics, abridged, count, figure_rows, grouped, not_judged_row, share, short_span,
     unvalidated_row,
 };
 use super::summary::owners::owner_names;
@@ -264,8 +264,17 @@ fn seed_command(report: &SweepReport) -> Document {
 /// Returns the rows that name the worst seeds.
 fn worst_rows(view: ReportView, report: &SweepReport) -> Document {
     let mut rows = Document::default();
-    for (label, seed, harm) in findings::worst_runs(&report.notable_runs) {
-        rows += fact(label, format!("{harm}, in seed {seed}"));
+    if let Some(run) = &report.notable_runs.outage {
+        rows += fact(
+            "worst outage",
+            format!("{}, in seed {}", short_span(run.value), run.seed),
+        );
+    }
+    if let Some(run) = &report.notable_runs.loss {
+        rows += fact(
+            "worst loss",
+            format!("{}, in seed {}", count(run.value, "write"), run.seed),
+        );
     }
     if view.is_verbose {
         rows += worst(report).map(|worst| fact("worst", worst));

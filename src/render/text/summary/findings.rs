@@ -1,7 +1,7 @@
 //! The heading of a finding, which the terminal and the pages share.
 
 use rebound_sim::results::{
-    CheckId, Finding, FindingSignature, Harm, NotableRuns, SweepReport, TruncatedSeedList,
+    CheckId, Finding, FindingSignature, Harm, SweepReport, TruncatedSeedList,
 };
 
 use crate::render::text::format::{affected, count, grouped, short_span};
@@ -50,18 +50,6 @@ pub fn circumstances(finding: &Finding) -> String {
 /// Returns the key that sorts the checks of a sweep by name, the worst harm first.
 pub fn typical_harm(check: &str) -> Harm {
     CheckId::named(check).map_or(Harm::Unnoticed, |check| check.description().harm)
-}
-
-/// Returns a label, the seed and the harm for a sweep's worst outage and its worst loss.
-pub fn worst_runs(runs: &NotableRuns) -> Vec<(&'static str, &str, String)> {
-    let mut worst = Vec::new();
-    if let Some(run) = &runs.outage {
-        worst.push(("worst outage", &*run.seed, short_span(run.value)));
-    }
-    if let Some(run) = &runs.loss {
-        worst.push(("worst loss", &*run.seed, count(run.value, "write")));
-    }
-    worst
 }
 
 /// Says why a sweep does not list all of its `flagged` seeds, if some are missing.
