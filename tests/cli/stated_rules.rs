@@ -326,7 +326,7 @@ fn a_rule_that_applied_to_no_request_does_not_pass() {
     for (command, expected) in [
         ("run -q", 3),
         ("sweep -q --seeds 0..3", 3),
-        ("check --seeds-per-scenario 3", 1),
+        ("check --seeds-per-scenario 3", 3),
         ("explore --clients 1 --commands 1", 3),
     ] {
         let (code, text) = rebound(&lab, &format!("{command} pair.json"));

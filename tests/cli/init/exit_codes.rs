@@ -153,7 +153,8 @@ fn an_accepted_defect_covers_its_loss_and_no_other_failure() {
     let accepted = format!("{restart} --accept nothing-saved");
     drill(&lab, &accepted, 0);
     drill(&lab, &format!("{accepted} --drill rolling-restart"), 0);
-    drill(&lab, &format!("{accepted} --drill split-brain"), 1);
+    let text = drill(&lab, &format!("{accepted} --drill split-brain"), 1);
+    assert!(text.contains("lacks split-brain:lost-write."), "{text}");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::check::expectation::ExpectationTally;
+use crate::check::expectation::{ExpectationTally, RULE_WITHOUT_REQUEST};
 use rebound_engine::Schedule;
 use rebound_sim::results::{
     Cause, CheckOutcome, MODEL, Owner, RunReport, ScenarioTestKind, ScenarioTestResult, Verdict,
@@ -109,7 +109,7 @@ impl RegressionTask {
             return None;
         }
         if run.has_untested_rule() {
-            return Some("the stated rule applied to no request".to_owned());
+            return Some(RULE_WITHOUT_REQUEST.to_owned());
         }
 
         let is_idle = |cause: &str| {

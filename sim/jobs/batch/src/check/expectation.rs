@@ -4,6 +4,9 @@ use super::RegressionCheckOptions;
 use rebound_sim::results::{Cause, CheckId, CheckOutcome, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict};
 
+/// The words with which a result says that its runs have not tested the stated rule.
+pub const RULE_WITHOUT_REQUEST: &str = "the stated rule applied to no request";
+
 /// Relaxes an expectation to what `seeds` seeds can decide. A sample smaller than the least default of
 /// `check` may miss a share of flagged runs, or the run with a long chain, by chance.
 pub(crate) fn relax_for_sample_size(mut expectation: Expectation, seeds: u64) -> Expectation {
@@ -138,9 +141,10 @@ impl<'a> ExpectationTally<'a> {
             ),
             ExpectedVerdict::Clean | ExpectedVerdict::Flagged => (!self.verdict_holds(), false),
         };
-        if is_refuted || self.is_untested || !self.problems.is_empty() {
+        let lacks_subject = self.is_untested || self.lacks_upgrade;
+        if (is_refuted && !self.is_untested) || !self.problems.is_empty() {
             CheckOutcome::Failed
-        } else if is_open || self.lacks_upgrade || !self.has_expected_chain_length() {
+        } else if is_open || lacks_subject || !self.has_expected_chain_length() {
             CheckOutcome::NotJudged
         } else {
             CheckOutcome::Passed
@@ -212,7 +216,7 @@ impl<'a> ExpectationTally<'a> {
             text.push_str(&format!(", {} inconclusive", self.inconclusive));
         }
         if self.is_untested {
-            text.push_str(", but the stated rule applied to no request");
+            text.push_str(&format!(", but {RULE_WITHOUT_REQUEST}"));
         }
         if let Some(step) = &self.failed_step {
             text.push_str(&format!(" ({step})"));

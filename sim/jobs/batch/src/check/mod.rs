@@ -33,6 +33,7 @@ use new_seeds::NewSeedSearch;
 use selection::TaskSelection;
 
 pub use execute::RegressionTaskResult;
+pub use expectation::RULE_WITHOUT_REQUEST;
 pub(crate) use expectation::{ExpectationTally, relax_for_sample_size};
 pub use file::RegressionFile;
 pub use location::FileLocation;

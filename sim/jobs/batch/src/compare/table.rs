@@ -156,6 +156,11 @@ impl ComparisonTallies {
         }
     }
 
+    /// Returns whether `metric` is an outage without an end under the first behaviour.
+    pub(super) fn is_endless(&self, metric: Metric) -> bool {
+        self.columns[0].harms.is_endless(metric.name())
+    }
+
     /// Returns the number of finished seeds.
     pub(super) fn finished_seed_count(&self) -> u64 {
         let first = self.columns.first();
@@ -211,8 +216,9 @@ impl ComparisonTallies {
         let versions = columns.map(|(index, (version, column))| {
             // The differences come behaviour by behaviour, with one for each metric.
             let against_first = (index > 0).then(|| {
-                let names = self.figures.iter().cloned();
-                names.zip(&mut differences).collect()
+                let named = self.figures.iter().cloned().zip(&mut differences);
+                let measured = named.filter(|(name, _)| !column.harms.is_endless(name));
+                measured.collect()
             });
             let figures = self.figures.iter().zip(&column.values);
             let mut errors = ClientGroupTally::errors_of(&column.groups);

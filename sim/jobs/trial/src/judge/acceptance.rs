@@ -47,7 +47,7 @@ impl ReasonKind {
     }
 
     /// Returns its name as `--accept` spells it. A limit loses the dashes of its option.
-    pub(crate) fn name_without_dashes(self) -> &'static str {
+    pub fn name_without_dashes(self) -> &'static str {
         self.name().trim_start_matches('-')
     }
 }

@@ -1,6 +1,6 @@
 //! The report types of the table of harms.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::harm_change::HarmChange;
 use schemars::JsonSchema;
@@ -76,6 +76,9 @@ pub struct GroupHarm {
     pub read_wait_ns: Option<u64>,
     /// The longest time that a client's writes went unserved, in nanoseconds. Null without writes.
     pub write_wait_ns: Option<u64>,
+    /// `read-outage` or `write-outage`, if some run ended during it. Its wait then only measures the run.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub endless: BTreeSet<String>,
     /// The commands whose acknowledged writes were gone at the end.
     pub lost_writes: Option<u64>,
     /// The reads that returned an overwritten value.

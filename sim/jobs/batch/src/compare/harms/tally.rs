@@ -28,12 +28,14 @@ pub(in crate::compare) struct HarmTally {
     pub(super) figures: PairedHarmTally,
 }
 
-#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct GroupHarmTally {
     bounced_clients: PartlyKnownSum,
     lost_writes: PartlyKnownSum,
     stale_reads: PartlyKnownSum,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    endless: BTreeSet<String>,
 }
 
 /// A sum over runs, some of which may not know their count.
@@ -61,6 +63,11 @@ impl HarmTally {
         self.runs == 0
     }
 
+    /// Returns whether the metric with this name is an outage that some client never recovered from.
+    pub fn is_endless(&self, name: &str) -> bool {
+        self.groups.iter().any(|group| group.endless.contains(name))
+    }
+
     /// Adds a run, with the baseline's run of the same seed.
     pub fn add(&mut self, run: &(RunReport, RunMetrics), baseline: &(RunReport, RunMetrics)) {
         self.runs += 1;
@@ -71,6 +78,14 @@ impl HarmTally {
             tally.bounced_clients.add(counts.bounced_clients);
             tally.lost_writes.add(counts.lost_writes);
             tally.stale_reads.add(counts.stale_reads);
+        }
+        for (tally, harm) in self.groups.iter_mut().zip(&run.1.traced.record.groups) {
+            let outages = [Metric::ReadOutage, Metric::WriteOutage];
+            for (outage, is_unrecovered) in outages.into_iter().zip(harm.is_unrecovered) {
+                if is_unrecovered {
+                    tally.endless.insert(outage.name().to_owned());
+                }
+            }
         }
 
         let figures_of = |report: &RunReport| {
@@ -101,6 +116,7 @@ impl HarmTally {
             tally.bounced_clients.append(more.bounced_clients);
             tally.lost_writes.append(more.lost_writes);
             tally.stale_reads.append(more.stale_reads);
+            tally.endless.extend(more.endless.iter().cloned());
         }
 
         for (check, more) in &other.findings {
@@ -208,6 +224,7 @@ fn group_harm(group: &ClientGroupReport, tally: Option<&GroupHarmTally>) -> Grou
         unfinished_commands: group.commands.unfinished,
         read_wait_ns: wait(&group.reads),
         write_wait_ns: wait(&group.writes),
+        endless: tally.map(|tally| tally.endless.clone()).unwrap_or_default(),
         lost_writes: tally.and_then(|tally| tally.lost_writes.known()),
         stale_reads: tally.and_then(|tally| tally.stale_reads.known()),
     }

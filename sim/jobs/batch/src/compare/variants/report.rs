@@ -29,7 +29,7 @@ pub struct VariantSummary {
     /// A short name: a file, a setting with its value, or a change.
     pub label: String,
     /// Each metric by name. Times are in nanoseconds. Lost writes are missing if their check is
-    /// off.
+    /// off, and an outage is missing if a client never recovered from it.
     pub figures: BTreeMap<String, VariantMetricStats>,
     /// The timeline steps that ran, in the order of their mean times.
     pub steps: Vec<ExecutedTimelineStep>,

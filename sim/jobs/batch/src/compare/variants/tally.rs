@@ -78,7 +78,8 @@ impl<'a> VariantTally<'a> {
     }
 
     fn has_metric(&self, metric: Metric) -> bool {
-        self.counts_lost_writes || !matches!(metric, Metric::LostWrites | Metric::LostWriteRuns)
+        let is_loss = matches!(metric, Metric::LostWrites | Metric::LostWriteRuns);
+        (self.counts_lost_writes || !is_loss) && !self.comparison.is_endless(metric)
     }
 
     /// Returns the report. `baseline` must have the same seeds, and is compared with `variants`
