@@ -8,7 +8,7 @@ import { chromium } from "playwright-core";
 
 export const root = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
 const target = process.env.CARGO_TARGET_DIR ?? join(root, "target");
-const rebound = resolve(process.env.REBOUND ?? join(target, "debug/rebound"));
+export const rebound = resolve(process.env.REBOUND ?? join(target, "debug/rebound"));
 /** Where pages and screenshots are left to be looked at. */
 export const folder = join(target, "browser");
 mkdirSync(folder, { recursive: true });
@@ -49,9 +49,9 @@ export const VIEWS = [1280, 400].flatMap((width) =>
   ["light", "dark"].map((scheme) => ({ width, scheme })));
 
 /** Opens a page from the disk. `complaints` collects what must stay empty. */
-export async function open(browser, path, { width = 1280, scheme = "light", hash = "", javaScriptEnabled = true } = {}) {
+export async function open(browser, path, { width = 1280, height = 900, scheme = "light", hash = "", javaScriptEnabled = true } = {}) {
   const context = await browser.newContext({
-    viewport: { width, height: 900 }, colorScheme: scheme, javaScriptEnabled,
+    viewport: { width, height }, colorScheme: scheme, javaScriptEnabled,
   });
   const page = await context.newPage();
   const complaints = [];

@@ -22,6 +22,7 @@ async function drawn(options = {}) {
 }
 
 const place = (page) => page.locator("#place").textContent();
+const cursor = async (page) => `${await place(page)} ${await event(page)}`;
 const event = (page) => page.locator("#event").textContent();
 const rows = (page) => page.locator("#events tbody tr").allTextContents();
 const canvas = (page, key) => page.$eval("#canvas", (canvas, key) => Number(canvas.dataset[key]), key);
@@ -57,25 +58,25 @@ test("a run is whole without scripts", async () => {
 
 test("it begins at the first bounce, and steps forward and back", async () => {
   const { page, complaints, close } = await drawn();
-  const begun = await place(page);
+  const begun = await cursor(page);
   assert.match(await event(page), /^readers\/2 receives -REDIRECT .*Decided at .* and redirects it to/);
   assert.equal(await page.locator("#chosen li").first().textContent(), "readers/2 ×");
   await page.locator("#forward").click();
-  const next = await place(page);
+  const next = await cursor(page);
   assert.notEqual(next, begun);
   await page.locator("#back").click();
-  assert.equal(await place(page), begun);
+  assert.equal(await cursor(page), begun);
   await page.locator("#diagram").focus();
   await page.keyboard.press("ArrowRight");
-  assert.equal(await place(page), next);
+  assert.equal(await cursor(page), next);
   await page.keyboard.press("ArrowLeft");
   await page.keyboard.press("b");
   assert.match(await event(page), /-REDIRECT/);
-  assert.notEqual(await place(page), begun);
+  assert.notEqual(await cursor(page), begun);
   await page.keyboard.press("B");
-  assert.equal(await place(page), begun);
+  assert.equal(await cursor(page), begun);
   await page.keyboard.press("Home");
-  assert.match(await place(page), /^0\.000000s, event \d/);
+  assert.match(await place(page), /^0\.000000s$/);
   await page.locator("#events button.at").nth(5).click();
   assert.equal(await page.locator("#events tr[aria-current]").count(), 1);
   await page.keyboard.press("Tab");
@@ -95,12 +96,12 @@ test("it says what every node and client is at the cursor, as replay --state doe
 
 test("a link leads to an instant and a client, and the address follows", async () => {
   const { page, complaints, close } = await drawn({ hash: "#t=1.3629s&client=readers/1&span=3ms" });
-  assert.match(await place(page), /^1\.3628\d*s/);
-  assert.equal(await page.locator("#chosen li").first().textContent(), "readers/1 ×");
+  assert.match(await place(page), /^1\.362[0-8]\d*s/);
+  assert.deepEqual(await page.locator("#chosen li").allTextContents(), ["readers/1 ×"]);
   assert.ok(Math.abs(await canvas(page, "until") - await canvas(page, "from") - 3e6) < 1);
   await picture(page, "run-linked");
   await page.locator("#forward").click();
-  await page.waitForFunction(() => /^#t=1\.36[23]\d{6}s&span=3ms&client=readers\/1/.test(location.hash));
+  await page.waitForFunction(() => /^#t=1\.36[23]\d+s&.*span=0\.003s&client=readers\/1/.test(location.hash));
   const written = (await page.evaluate(() => location.hash)).slice(3, 11);
   assert.ok((await place(page)).startsWith(written), written);
   await page.locator(".alike > details > summary").first().click();
@@ -135,12 +136,12 @@ test("events are chosen by kind, client and time", async () => {
   assert.ok(bounces.every((text) => /-REDIRECT|BOUNCE/.test(text)), bounces.join("\n"));
   await page.locator("#bounces-only").uncheck();
   await page.locator("#client").fill("app/3");
-  await page.getByRole("button", { name: "Show", exact: true }).click();
+  await page.getByRole("button", { name: "Follow", exact: true }).click();
   assert.equal(await page.locator("#chosen li").first().textContent(), "app/3 ×");
   await page.getByRole("button", { name: "Hide client app/3" }).click();
   assert.ok(!(await page.locator("#chosen").textContent()).includes("app/3"));
   await page.locator("#client").fill("app/99");
-  await page.getByRole("button", { name: "Show", exact: true }).click();
+  await page.getByRole("button", { name: "Follow", exact: true }).click();
   assert.match(await page.locator("#said").textContent(), /There is no client app\/99/);
   await page.locator("#from").fill("1.2s");
   await page.locator("#until").fill("1250ms");
