@@ -43,7 +43,7 @@ impl RandomStreamName {
     pub fn new(kind: &str, subject: &str, purpose: &str) -> RandomStreamName {
         let begins = kind.len() + 1;
         RandomStreamName {
-            name: format!("{kind}/{subject}/{purpose}"),
+            name: [kind, subject, purpose].join("/"),
             subject: (begins as u32, (begins + subject.len()) as u32),
             subject_name: None,
         }
@@ -274,7 +274,7 @@ impl RandomChooser {
 
     /// Returns a number up to `most`, which `answer` derives from a uniform `u64`. The default is
     /// zero.
-    #[inline]
+    #[inline(always)]
     pub fn number(
         &mut self,
         stream: StreamId,

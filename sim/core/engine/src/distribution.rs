@@ -137,8 +137,9 @@ impl Distribution {
         match self {
             Distribution::Constant(span) => *span,
             Distribution::Uniform { low, high } => {
-                let width = u128::from(high.0 - low.0) + 1;
-                Duration(low.0 + ((u128::from(raw) * width) >> 64) as u64)
+                // The width includes both bounds, and so may not fit in 64 bits.
+                let scaled = u128::from(raw) * u128::from(high.0 - low.0) + u128::from(raw);
+                Duration(low.0 + (scaled >> 64) as u64)
             }
             Distribution::Table(table) => {
                 let segment = (raw >> 56) as usize;

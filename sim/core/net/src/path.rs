@@ -22,13 +22,13 @@ const LOSSES: [&str; 2] = ["forward-losses", "backward-losses"];
 /// The most servers whose streams are registered before their first use.
 const MAX_EAGER_SERVERS: u32 = 48;
 
-/// The random streams of a path.
-#[derive(Clone, Default)]
-struct PathRandomStreams {
-    /// Each direction's delay stream, registered on first use.
-    latency_streams: [Option<StreamId>; 2],
-    /// Each direction's loss stream, registered once a loss is possible.
-    loss_streams: [Option<StreamId>; 2],
+/// The random streams of a path, indexed by direction and by [`SegmentDraw`].
+type PathRandomStreams = [[Option<StreamId>; 2]; 2];
+
+#[derive(Copy, Clone)]
+enum SegmentDraw {
+    Delay,
+    Losses,
 }
 
 /// An ordered pair of hosts.
@@ -165,7 +165,7 @@ impl PathTable {
         };
         for path in 0..eager_servers * eager_servers {
             for direction in Direction::BOTH {
-                paths.register(path, direction, chooser);
+                paths.stream(path, direction, SegmentDraw::Delay, chooser);
             }
         }
         paths
@@ -260,13 +260,11 @@ impl PathTable {
         direction: Direction,
         chooser: &mut RandomChooser,
     ) -> CachedPathParameters {
-        let index = direction.index();
-        let latency_stream = self.streams_mut(path).latency_streams[index];
-        let latency_stream =
-            latency_stream.unwrap_or_else(|| self.register(path, direction, chooser));
-        let profile = self.path(path).profiles[index];
+        let latency_stream = self.stream(path, direction, SegmentDraw::Delay, chooser);
+        let profile = self.path(path).profiles[direction.index()];
         let is_lossy = self.profiles[usize::from(profile)].loss != Probability::NEVER;
-        let loss_stream = is_lossy.then(|| self.loss_stream(path, direction, chooser));
+        let loss_stream =
+            is_lossy.then(|| self.stream(path, direction, SegmentDraw::Losses, chooser));
         CachedPathParameters {
             latency_stream,
             loss_stream: loss_stream.unwrap_or(latency_stream),
@@ -300,39 +298,42 @@ impl PathTable {
         let losses = if probability == Probability::NEVER {
             0
         } else {
-            let stream =
-                (route.losses()).unwrap_or_else(|| self.loss_stream(path, direction, chooser));
-            draw_losses(stream, (conn, direction), probability, chooser)
+            let stream = (route.losses())
+                .unwrap_or_else(|| self.stream(path, direction, SegmentDraw::Losses, chooser));
+            let topic = RandomChoicePurpose::from(LOSSES[direction.index()])
+                .counted_with(DELAYS[direction.index()])
+                .part_of(conn.number());
+            let draw = |raw| u64::from(consecutive_losses(raw, probability));
+            chooser.number(stream, topic, u64::from(MAX_LOSSES), draw) as u32
         };
         SegmentRandomDraws { latency, losses }
     }
 
-    /// Returns the loss stream of one direction, and registers it if necessary.
-    #[inline(never)]
-    fn loss_stream(
-        &mut self,
-        path: u32,
-        direction: Direction,
-        chooser: &mut RandomChooser,
-    ) -> StreamId {
-        let index = direction.index();
-        self.streams_mut(path).loss_streams[index].unwrap_or_else(|| {
-            let [_, name] = self.stream_names(path, direction);
-            *self.streams_mut(path).loss_streams[index].insert(chooser.stream(name))
-        })
-    }
-
+    /// Returns a stream of one direction, and registers it if necessary.
     #[cold]
-    fn register(
+    fn stream(
         &mut self,
         path: u32,
         direction: Direction,
+        draw: SegmentDraw,
         chooser: &mut RandomChooser,
     ) -> StreamId {
-        let [name, _] = self.stream_names(path, direction);
-        let stream = chooser.stream(name);
-        self.streams_mut(path).latency_streams[direction.index()] = Some(stream);
-        stream
+        if let Some(stream) = self.streams_mut(path)[direction.index()][draw as usize] {
+            return stream;
+        }
+
+        let [from, mut to] = self.ends(path).map(|host| &self.names[host as usize]);
+        if self.is_in_mesh(path) {
+            to = &self.mesh.1;
+        }
+        let purpose = match (direction, draw) {
+            (Direction::Forward, SegmentDraw::Delay) => "forward",
+            (Direction::Forward, SegmentDraw::Losses) => "forward/loss",
+            (Direction::Backward, SegmentDraw::Delay) => "backward",
+            (Direction::Backward, SegmentDraw::Losses) => "backward/loss",
+        };
+        let name = RandomStreamName::new("net", &[from, ">", to].concat(), purpose);
+        *self.streams_mut(path)[direction.index()][draw as usize].insert(chooser.stream(name))
     }
 
     /// Returns the streams of a path, and allocates their entry if it has none.
@@ -359,35 +360,4 @@ impl PathTable {
         let ends = self.ends(path);
         ends.iter().all(|host| self.mesh.0.contains(host))
     }
-
-    /// Returns the names of a direction's delay and loss streams.
-    fn stream_names(&self, path: u32, direction: Direction) -> [RandomStreamName; 2] {
-        let [from, to] = self.ends(path).map(|host| &self.names[host as usize]);
-        let to = if self.is_in_mesh(path) {
-            &self.mesh.1
-        } else {
-            to
-        };
-        let way = match direction {
-            Direction::Forward => "forward",
-            Direction::Backward => "backward",
-        };
-        let path = format!("{from}>{to}");
-        ["", "/loss"].map(|what| RandomStreamName::new("net", &path, &format!("{way}{what}")))
-    }
-}
-
-/// Draws the number of consecutive lost transmissions of a connection's next segment.
-#[inline(never)]
-fn draw_losses(
-    stream: StreamId,
-    (conn, direction): (ConnId, Direction),
-    probability: Probability,
-    chooser: &mut RandomChooser,
-) -> u32 {
-    let topic = RandomChoicePurpose::from(LOSSES[direction.index()])
-        .counted_with(DELAYS[direction.index()])
-        .part_of(conn.number());
-    let draw = |raw| u64::from(consecutive_losses(raw, probability));
-    chooser.number(stream, topic, u64::from(MAX_LOSSES), draw) as u32
 }

@@ -57,9 +57,9 @@ impl<M: Copy> Network<M> {
         if drawn.losses > 0 {
             let packet = LostPacket::Message(*message);
             self.log_loss(sched.now(), at, index, side, packet, drawn.losses);
-        }
-        if timing.is_late(self.timers.retries_limit) {
-            self.arm_retries(sched, index, side, at);
+            if timing.is_late(self.timers.retries_limit) {
+                self.arm_retries(sched, index, side, at);
+            }
         }
     }
 
