@@ -338,6 +338,7 @@ impl Dataset {
         pairs.map(|(own, theirs)| own & !theirs).collect()
     }
 
+    #[inline(always)]
     fn record_execution(&mut self, write: WriteId, changed: bool) -> WriteDuplicateStatus {
         if self.mark_applied(write) {
             WriteDuplicateStatus::Again { changed }
@@ -411,7 +412,7 @@ impl Dataset {
     ///
     /// # Errors
     /// Fails without a change if the key holds another type of value.
-    #[inline]
+    #[inline(always)]
     pub fn apply(&mut self, op: ReplOp) -> Result<WriteDuplicateStatus, WrongType> {
         let execution = self.apply_to_keys(op)?;
         if self.by_key.is_some() {
@@ -433,7 +434,7 @@ impl Dataset {
     /// Applies `op`, and returns whether its write ID had been applied before.
     ///
     /// A write's ID stands for its value. A list is stored in reverse, with its head at the end.
-    #[inline]
+    #[inline(always)]
     fn apply_to_keys(&mut self, op: ReplOp) -> Result<WriteDuplicateStatus, WrongType> {
         match op {
             ReplOp::Set(key, write) => {

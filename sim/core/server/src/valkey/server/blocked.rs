@@ -42,6 +42,7 @@ enum UnblockAction {
 impl Server {
     /// `blockedBeforeSleep` (8.0.1, blocked.c:718): handles timeouts and `WAIT`, then the command
     /// and pending input of every unblocked client in FIFO order.
+    #[cold]
     pub(super) fn blocked_before_sleep(&mut self, turn: &mut EventLoopTurn<'_>) {
         for slot in self
             .blocked

@@ -12,6 +12,7 @@ const CLIENTS_CRON_MIN: usize = 5;
 impl Server {
     /// `serverCron` (8.0.1, server.c:1260) runs `hz` times a second and expires pauses. It runs
     /// `replicationCron` every second, or every 100 ms during a failover (line 1445).
+    #[cold]
     pub(super) fn server_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         let period = Duration(1_000_000_000 / u64::from(turn.config.hz));
         // `late` is the time that this host's event loop takes to wake for a timer.

@@ -26,6 +26,15 @@ impl Server {
         turn: &mut EventLoopTurn<'_>,
     ) {
         let reply = match command {
+            // The two most frequent commands bypass `call`, and so are compiled for their case.
+            Command::Get(key) => {
+                let reply = self.get(key, turn);
+                return self.finish_command(slot, tag, reply, turn);
+            }
+            Command::Set(key, write) => {
+                let reply = self.write(slot, ReplOp::Set(key, write), turn);
+                return self.finish_command(slot, tag, reply, turn);
+            }
             Command::Exec => self.exec(slot, tag, turn),
             Command::BlPop {
                 key,
@@ -78,9 +87,7 @@ impl Server {
             Command::ClusterSetSlot(hash_slot, state) => {
                 self.replicate_and_set_slot(slot, tag, hash_slot, state, turn)
             }
-            Command::Get(_)
-            | Command::MGet(..)
-            | Command::Set(..)
+            Command::MGet(..)
             | Command::Incr(..)
             | Command::Del(..)
             | Command::LPush(..)
@@ -143,6 +150,18 @@ impl Server {
         };
 
         let Some(reply) = reply else { return };
+        self.finish_command(slot, tag, reply, turn);
+    }
+
+    /// Replies to a command, and serves the blocked clients whose keys it has made ready.
+    #[inline(always)]
+    fn finish_command(
+        &mut self,
+        slot: ConnSlot,
+        tag: RequestTag,
+        reply: Reply,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         self.reply(slot, tag, reply, turn);
         if !self.ready_keys.is_empty() {
             self.handle_clients_blocked_on_keys(turn);
@@ -385,7 +404,7 @@ impl Server {
     }
 
     /// Executes a write and propagates it to the replicas. An expired key is removed first.
-    #[inline]
+    #[inline(always)]
     pub(super) fn write(
         &mut self,
         slot: ConnSlot,

@@ -127,6 +127,7 @@ impl Server {
 
     /// `updateFailoverStatus` (8.0.1, replication.c:4931), in every `beforeSleep` and at the head
     /// of `replicationCron`. It does nothing in `failover-in-progress`, which has no timeout.
+    #[cold]
     pub(super) fn update_failover_status(&mut self, turn: &mut EventLoopTurn<'_>) {
         if self.failover.state == FailoverState::InProgress
             && turn.has_defect(InjectedDefect::TimeoutInProgress)

@@ -85,7 +85,7 @@ impl Server {
     }
 
     /// `lookupKey`: an expired key reads as absent, even if it cannot be deleted yet.
-    #[inline]
+    #[inline(always)]
     pub(super) fn read(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> StoredValue {
         if self.data.is_expired(key, to_expiry_millis(turn.now)) {
             self.expire(key);
@@ -95,7 +95,7 @@ impl Server {
     }
 
     /// `GET`
-    #[inline]
+    #[inline(always)]
     pub(super) fn get(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Reply {
         match self.read(key, turn) {
             StoredValue::Absent => Reply::Nil,

@@ -169,6 +169,7 @@ impl Server {
 
     /// `replicationSendNewlineToPrimary` (8.0.1, replication.c): a replica that loads a snapshot
     /// sends a newline every second, so that its primary does not time it out.
+    #[cold]
     pub(super) fn keep_link_alive(&mut self, turn: &mut EventLoopTurn<'_>) {
         if let Some(loading) = &mut self.loading
             && loading.next_newline <= turn.now
@@ -191,6 +192,7 @@ impl Server {
     /// Ends loading. After a full resync the link is up, and the first ACK starts the stream. If
     /// the connection closed meanwhile, the replica notices now and can resync partially from the
     /// loaded offset.
+    #[cold]
     pub(super) fn finish_loading(&mut self, turn: &mut EventLoopTurn<'_>) {
         let from_file = !self.loads_from_socket();
         if !from_file {

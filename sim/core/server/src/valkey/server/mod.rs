@@ -413,6 +413,7 @@ impl Server {
     /// Runs the turn after a signal such as `SIGCONT` has interrupted the sleep, and returns its
     /// duration. `epoll_wait` fails with `EINTR`, so `aeProcessEvents` (8.0.1, ae.c) runs the
     /// timers before it reads any input. The next turn reads one socket after the other.
+    #[cold]
     pub fn turn_without_input(&mut self, turn: &mut EventLoopTurn<'_>) -> Duration {
         if self.migrate.is_blocking() {
             return self.turn(turn);
@@ -599,7 +600,7 @@ impl Server {
         self.free.push(slot.0);
     }
 
-    #[inline]
+    #[inline(always)]
     fn reply(
         &mut self,
         slot: ConnSlot,

@@ -61,6 +61,7 @@ impl Server {
 
     /// Disconnects the replicas whose unsent stream exceeds their limit. The stream accumulates
     /// from the start of a snapshot until the replica has loaded it.
+    #[cold]
     pub(super) fn limit_replica_buffers(&mut self, turn: &mut EventLoopTurn<'_>) {
         let mut limit = turn.config.client_output_buffer_limit.replica();
         if limit.hard > 0 && turn.version.redis.history_is_kept {

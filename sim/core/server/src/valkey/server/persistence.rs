@@ -150,6 +150,7 @@ impl Server {
     }
 
     /// `checkChildrenDone` (8.0.1, server.c)
+    #[cold]
     pub(super) fn finish_background_save(&mut self, turn: &mut EventLoopTurn<'_>) {
         if let Some(child) = self.saves.child.take_if(|child| child.until <= turn.now) {
             self.disk.rdb = child.file;
