@@ -18,8 +18,7 @@ mod workload;
 pub use event::is_bounce;
 pub use event::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 pub use interface::{ClientId, ClientRandomStreams, ConnSlot, Context, Effect, Input};
-pub use machine::PrefetchDepth;
-pub use machine::{Client, PendingCommandInfo, WaitReason};
+pub use machine::{Client, FastPathEffects, PendingCommandInfo, PrefetchDepth, WaitReason};
 pub use policy::{
     Backoff, ClusterClientPolicy, ConnectAttemptPolicy, ConnectBackoffScope, ConnectCircuitBreaker,
     DisconnectAction, ErrorAction, InitialTargetNode, InternalQueryConnMode, KeepalivePolicy,

@@ -147,26 +147,24 @@ impl Client {
     ) -> Option<FastPathEffects> {
         // The fast path has two steps, a reply and the next command. It takes them only while no
         // other timer is due.
-        if let Some(fast_path) = &self.fast_path
-            && ctx.now < fast_path.next_other_timer()
-        {
-            if let Input::Reply(slot, tag, reply) = &input {
-                if let Some(step) = self.complete_fast(ctx.now, *slot, *tag, reply) {
-                    return Some(step);
-                }
-            } else if matches!(input, Input::Wake)
-                && fast_path.open_command.is_none()
-                && fast_path.issue_at == ctx.now
-                && self.commands_left(spec) > 0
-            {
-                self.wake_ups.expire(ctx.now);
-                let generated = generate(spec, self.id, ctx);
-                let step = self.issue_fast(spec, ctx, &generated);
-                if step.is_none() {
-                    self.issue_on_general_path(spec, ctx, generated);
-                }
-                return step;
+        if let Input::Reply(slot, tag, reply) = &input {
+            if let Some(step) = self.complete_fast(ctx.now, *slot, *tag, reply) {
+                return Some(step);
             }
+        } else if let Some(fast_path) = &self.fast_path
+            && matches!(input, Input::Wake)
+            && ctx.now < fast_path.next_other_timer()
+            && fast_path.open_command.is_none()
+            && fast_path.issue_at == ctx.now
+            && self.commands_left(spec) > 0
+        {
+            self.wake_ups.expire(ctx.now);
+            let generated = generate(spec, self.id, ctx);
+            let step = self.issue_fast(spec, ctx, &generated);
+            if step.is_none() {
+                self.issue_on_general_path(spec, ctx, generated);
+            }
+            return step;
         }
 
         let is_stale_wake_up = matches!(input, Input::Wake) && self.skip_stale_deadline(ctx);
@@ -262,7 +260,7 @@ impl Client {
     /// Completes the open command if `reply` serves it and a think time follows. Returns `None`,
     /// and changes nothing, if the reply needs the general path.
     #[inline(always)]
-    fn complete_fast(
+    pub fn complete_fast(
         &mut self,
         now: Time,
         slot: ConnSlot,
@@ -275,6 +273,7 @@ impl Client {
         let conn = fast_path.conn?;
         let is_awaited = slot == conn.slot && tag.part_of() == Some(number);
         if !is_awaited
+            || now >= fast_path.next_other_timer()
             || !matches!(classify_reply(*reply), LastReplyKind::Served)
             || generated.think == Duration::ZERO
         {

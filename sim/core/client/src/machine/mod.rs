@@ -24,6 +24,7 @@ mod topology;
 
 use std::collections::VecDeque;
 
+pub use self::fast_path::FastPathEffects;
 pub use self::prefetch::PrefetchDepth;
 
 use self::breaker::CircuitBreakerState;

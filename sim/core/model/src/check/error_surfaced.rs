@@ -78,7 +78,7 @@ pub(super) struct ErrorSurfacedCheck {
 impl Check for ErrorSurfacedCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
-    #[inline]
+    #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Client(
             client,

@@ -3,7 +3,6 @@
 mod hash;
 mod tape;
 
-use rebound_client::{Client, ClientId, PendingCommandInfo};
 use rebound_engine::Time;
 use rebound_net::HostId;
 
@@ -47,32 +46,9 @@ impl<'a> SinkWithTraceLevel<'a> {
         }
     }
 
-    #[inline(never)]
+    #[cold]
     fn pass(&mut self, at: Time, event: &Event) {
         self.inner.record(&Record { at, event: *event });
-    }
-
-    #[inline]
-    pub(crate) fn open_commands(&mut self, at: Time, id: ClientId, client: &Client) {
-        if self.wants_records() {
-            self.pass_open_commands(at, id, client);
-        }
-    }
-
-    #[inline(never)]
-    fn pass_open_commands(&mut self, at: Time, id: ClientId, client: &Client) {
-        self.inner.open_commands(at, id, &mut client.unfinished());
-    }
-
-    pub(crate) fn repeat_open_commands(
-        &mut self,
-        at: Time,
-        id: ClientId,
-        commands: &mut dyn Iterator<Item = PendingCommandInfo>,
-    ) {
-        if self.wants_records() {
-            self.inner.open_commands(at, id, commands);
-        }
     }
 
     pub(crate) fn log(&mut self, at: Time, host: HostId, line: &str) {

@@ -2,22 +2,25 @@
 
 use super::dispatch::ReceivingEndpoint;
 use super::process::SocketOwner;
-use super::{ActiveRun, ScheduledEvent, Scheduler, set_slot, transmit};
-use rebound_client::{Client, ClientId, ClientRandomStreams, ConnSlot, Context, Effect, Input};
+use super::{ActiveRun, ScheduledEvent, Scheduler, transmit};
+use rebound_client::{
+    Client, ClientId, ClientRandomStreams, ConnSlot, Context, Effect, FastPathEffects, Input,
+};
 use rebound_engine::Time;
 use rebound_net::{
     CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent, TcpTimeLimits,
 };
 use rebound_scenario::scenario::programs::sockets::PeerArrival;
 use rebound_server::valkey::{Addr, Message, Reply, Request, RequestTag};
+use smallvec::SmallVec;
 
 /// A simulated client, with its connections and random streams.
 #[repr(C, align(64))] // What each input needs comes first.
 pub(super) struct SimulatedClient {
     /// The index of its group in the plan.
     pub(super) group: usize,
-    /// Indexed by [`ConnSlot`].
-    pub(super) slots: Vec<Option<ConnId>>,
+    /// Indexed by [`ConnSlot`]. The first are stored inline, which saves each send a cache miss.
+    pub(super) slots: SmallVec<[Option<ConnId>; 4]>,
     /// The slot on which it sent last. Prefetching assumes that it will use it again.
     pub(super) latest_slot: ConnSlot,
     pub(super) streams: ClientRandomStreams,
@@ -112,7 +115,8 @@ impl ActiveRun<'_> {
         self.deliver_client_input_inline(id, Input::Wake, sched);
     }
 
-    #[inline(never)]
+    /// Hands a client a reply. One that takes the fast path needs no [`Context`].
+    #[inline(always)]
     fn deliver_client_reply(
         &mut self,
         id: ClientId,
@@ -121,7 +125,12 @@ impl ActiveRun<'_> {
         reply: &Reply,
         sched: &mut Scheduler,
     ) {
-        self.deliver_client_input_inline(id, Input::Reply(slot, tag, *reply), sched);
+        if let Some(simulated) = self.state.clients.get_mut(id.0 as usize)
+            && let Some(step) = (simulated.client).complete_fast(sched.now(), slot, tag, reply)
+        {
+            return self.apply_fast_step(id, step, sched);
+        }
+        self.deliver_client_input(id, Input::Reply(slot, tag, *reply), sched);
     }
 
     /// Hands a client an input and applies its effects.
@@ -138,7 +147,6 @@ impl ActiveRun<'_> {
     /// The body of `deliver_client_input`. Inlining specializes it for the caller's kind of input.
     #[inline(always)]
     fn deliver_client_input_inline(&mut self, id: ClientId, input: Input, sched: &mut Scheduler) {
-        let now = sched.now();
         let state = &mut *self.state;
         // Real clients are numbered after the modelled ones.
         let Some(simulated) = state.clients.get_mut(id.0 as usize) else {
@@ -146,7 +154,7 @@ impl ActiveRun<'_> {
         };
 
         let mut context = Context {
-            now,
+            now: sched.now(),
             chooser: &mut sched.chooser,
             workload_stream: simulated.streams.workload,
             policy_stream: simulated.streams.policy,
@@ -156,19 +164,23 @@ impl ActiveRun<'_> {
             effects: &mut state.client_effects,
         };
         // A step on the client's fast path returns its effects. Any other has queued them.
-        let Some(step) =
-            simulated
-                .client
-                .step(&state.client_specs[simulated.group], input, &mut context)
-        else {
-            return self.apply_client_effects(id, sched);
-        };
+        let spec = &state.client_specs[simulated.group];
+        match simulated.client.step(spec, input, &mut context) {
+            Some(step) => self.apply_fast_step(id, step, sched),
+            None => self.apply_client_effects(id, sched),
+        }
+    }
 
-        let recorder = &mut state.recorder;
+    #[inline(always)]
+    fn apply_fast_step(&mut self, id: ClientId, step: FastPathEffects, sched: &mut Scheduler) {
+        let now = sched.now();
+        let state = &mut *self.state;
         let sink = &mut self.sink;
-        recorder.record_elements(sink, now, (id, &step.note), &state.payloads.elements);
-        recorder.record_client(sink, now, id, &step.note);
-        sink.open_commands(now, id, &simulated.client);
+        (state.recorder).record_elements(sink, now, (id, &step.note), &state.payloads.elements);
+        state.recorder.record_client(sink, now, id, &step.note);
+        if sink.wants_records() {
+            self.report_open_commands(id, now);
+        }
         if let Some((slot, request)) = step.send {
             self.send_from_client(id, slot, request, sched);
         }
@@ -225,12 +237,17 @@ impl ActiveRun<'_> {
         self.state.client_effects.clear();
 
         if self.sink.wants_records() {
-            let client = &self.state.clients[id.0 as usize].client;
-            self.sink.open_commands(now, id, client);
+            self.report_open_commands(id, now);
         }
         if !self.state.unresolved_slots.is_empty() {
             self.report_unresolved(id, sched);
         }
+    }
+
+    #[cold]
+    fn report_open_commands(&mut self, id: ClientId, now: Time) {
+        let mut commands = self.state.clients[id.0 as usize].client.unfinished();
+        self.sink.inner.open_commands(now, id, &mut commands);
     }
 
     /// Tells a client which addresses failed to resolve.
@@ -275,10 +292,10 @@ impl ActiveRun<'_> {
             }
         }
 
-        let slots = &mut self.state.clients[id.0 as usize].slots;
-        set_slot(slots, slot.0, conn);
+        let SimulatedClient { slots, client, .. } = &mut self.state.clients[id.0 as usize];
+        slots.resize(slots.len().max(slot.0 as usize + 1), None);
+        slots[slot.0 as usize] = Some(conn);
         if let Some(node) = self.state.plan.node_at(to) {
-            let client = &mut self.state.clients[id.0 as usize].client;
             client.set_resolved_node(slot, node);
         }
 

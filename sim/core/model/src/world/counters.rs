@@ -81,7 +81,7 @@ impl RunCounters {
 
     /// Counts the redirect chain of a command that ended, or that is still open at the end of the
     /// run.
-    #[inline]
+    #[inline(always)]
     pub(super) fn count_chain(&mut self, hops: u32) {
         self.hops.max_chain = self.hops.max_chain.max(u64::from(hops));
         self.hops.histogram[(hops as usize).min(HISTOGRAM - 1)] += 1;

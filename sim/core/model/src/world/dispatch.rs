@@ -23,17 +23,6 @@ pub(super) struct ReceivingEndpoint {
 }
 
 impl ReceivingEndpoint {
-    #[inline(always)]
-    fn delivered_event(self, sent_at: Time, message: Message) -> TcpEvent<Message> {
-        TcpEvent::Delivered {
-            conn: self.conn,
-            from: self.from,
-            to: self.to,
-            message,
-            sent_at,
-        }
-    }
-
     pub(super) fn closed_event(self, how: CloseReason) -> TcpEvent<Message> {
         TcpEvent::Closed {
             conn: self.conn,
@@ -187,7 +176,13 @@ impl ActiveRun<'_> {
         message: Message,
         sched: &Scheduler,
     ) {
-        let delivered = end.delivered_event(sent_at, message);
+        let delivered = TcpEvent::Delivered {
+            conn: end.conn,
+            from: end.from,
+            to: end.to,
+            message,
+            sent_at,
+        };
         (self.state.recorder).record_net(&mut self.sink, sched.now(), &delivered);
     }
 }

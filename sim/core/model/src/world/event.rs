@@ -119,7 +119,7 @@ impl From<NetEvent> for PackedEvent {
 }
 
 impl From<ScheduledEvent> for PackedEvent {
-    #[inline]
+    #[inline(always)]
     fn from(event: ScheduledEvent) -> PackedEvent {
         let (tag, payload) = match event {
             ScheduledEvent::Net(event) => return event.into(),

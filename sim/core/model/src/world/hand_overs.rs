@@ -94,7 +94,7 @@ impl HandOverTracker {
         }
     }
 
-    #[inline(never)]
+    #[cold]
     fn on_request(&mut self, node: NodeId, role: Role, peer: HostId, number: Option<u32>) {
         let is_met = |open: &&mut OpenHandOver| {
             open.old_primary == node || (open.target == Some(node) && role == Role::Replica)

@@ -275,7 +275,9 @@ impl Sink for TracePlayback<'_> {
         client: ClientId,
         commands: &mut dyn Iterator<Item = PendingCommandInfo>,
     ) {
-        self.sink.repeat_open_commands(at, client, commands);
+        if self.sink.wants_records() {
+            self.sink.inner.open_commands(at, client, commands);
+        }
     }
 
     fn external_connection(&mut self, slot: ConnSlot) {

@@ -169,7 +169,7 @@ impl TraceRecorder {
     }
 
     /// Passes an event to the sink and the checks.
-    #[inline(never)]
+    #[cold]
     fn publish(&mut self, sink: &mut SinkWithTraceLevel<'_>, now: Time, event: &Event) {
         sink.record(now, event);
         self.checks.observe(now, event);

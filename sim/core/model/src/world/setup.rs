@@ -81,7 +81,7 @@ fn simulated_client(plan: &Plan, client: ClientId, chooser: &mut RandomChooser) 
         client: Client::new(client),
         group: plan.group_of(client.0).0,
         start_address: configured_address(plan, plan.start_of(client)),
-        slots: Vec::new(),
+        slots: Default::default(),
         streams: ClientRandomStreams::new(&plan.client_name(client), chooser),
     }
 }

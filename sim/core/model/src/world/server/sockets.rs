@@ -68,13 +68,12 @@ impl ModelledServer {
                     return None;
                 };
                 let slot = ConnSlot(cookie);
+                let hands_over = matches!(request.command, Command::Psync { failover: true, .. });
+                if hands_over {
+                    self.handover_slot = Some(slot);
+                }
                 self.server.deliver(Input::Request(slot, *request));
-
-                let Command::Psync { failover: true, .. } = request.command else {
-                    return None;
-                };
-                self.handover_slot = Some(slot);
-                Some(TriggerMessage::PsyncFailover)
+                hands_over.then_some(TriggerMessage::PsyncFailover)
             }
             ConnectionSide::Initiator => {
                 if let Message::Stream(entry) = message {
@@ -202,7 +201,7 @@ impl SocketOwner for ServerHandle {
 
 impl ActiveRun<'_> {
     /// Annotates an ACK that would have ended the wait of `FAILOVER`, but for replication PINGs.
-    #[inline(never)]
+    #[cold]
     fn examine_ack(&mut self, id: NodeId, conn: ConnId, offset: u64, now: Time) {
         let server = &self.modelled_server(id).server;
         if !server.is_ack_outdated_by_pings(offset) {

@@ -10,10 +10,8 @@
 //! All nodes therefore use `node_effects` as a stack: a turn appends its effects, applies only
 //! those, and truncates the vector to its previous length.
 
-use super::ModelledServer;
 use crate::trace::{Annotation, Event as TraceEvent};
 use crate::world::bus::NodeRandomSource;
-
 use crate::world::memory::LARGE_TURN;
 use crate::world::prefetch::EFFECTS_AHEAD;
 use crate::world::{ActiveRun, ScheduledEvent, Scheduler, WorldState, transmit};
@@ -148,10 +146,10 @@ impl ActiveRun<'_> {
     #[inline(never)]
     fn run_turn(&mut self, id: NodeId, sched: &mut Scheduler) {
         let now = sched.now();
-        let is_running = self.node_mut(id).is_running();
-        let model = self.modelled_server(id);
+        let state = &mut *self.state;
+        let model = &mut state.modelled_servers[usize::from(id.0)];
         assert!(
-            is_running && model.busy_until <= now,
+            state.nodes[usize::from(id.0)].is_running() && model.busy_until <= now,
             "a process that is dead, stopped or busy has no turn"
         );
         // After a signal such as `SIGCONT`, `epoll_wait` fails with `EINTR`, so the timers run
@@ -159,14 +157,9 @@ impl ActiveRun<'_> {
         let interrupted = std::mem::take(&mut model.interrupted);
 
         // A connection's output buffer is what the network has not delivered yet.
-        let WorldState {
-            modelled_servers,
-            net,
-            ..
-        } = &mut *self.state;
-        let ModelledServer { server, slots, .. } = &mut modelled_servers[usize::from(id.0)];
-        server.measure_output_buffers(|slot| {
-            let conn = slots.get(slot.0 as usize).copied().flatten();
+        let net = &state.net;
+        model.server.measure_output_buffers(|slot| {
+            let conn = model.slots.get(slot.0 as usize).copied().flatten();
             conn.map_or(0, |conn| net.undelivered(conn, ConnectionSide::Acceptor))
         });
 
@@ -280,8 +273,9 @@ impl ActiveRun<'_> {
                 if remaining.len() > 3 * EFFECTS_AHEAD {
                     model.prefetch_replies(remaining, net, &sched.chooser);
                 }
-            } else if let Effect::Note(event @ ServerEvent::Gate { .. }) = effect {
-                recorder.record_node(&mut self.sink, sched.now(), id, event);
+            } else if let Effect::Note(event @ ServerEvent::Gate { .. }) = *effect {
+                // The compiler knows the variant of a copy, and drops the code for all others.
+                recorder.record_node(&mut self.sink, sched.now(), id, &event);
             } else {
                 return Some(node_effects.len() - remaining.len());
             }
