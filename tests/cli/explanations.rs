@@ -209,18 +209,16 @@ fn suggestions_follow_the_phases_of_the_outage() {
     ];
     for (name, setting) in each_in_ci(3, cases) {
         let rows = suggestions(&Lab::empty(), &input(name));
-        let outage = |row: usize| {
-            rows[row]["figures"]["write-outage"]["mean"]
-                .as_f64()
-                .unwrap()
-        };
+        let outage = |row: usize| rows[row]["figures"]["write-outage"]["mean"].as_f64();
         let has_setting = |row: &usize| {
             rows[*row]["change"]["overrides"]
                 .to_string()
                 .contains(setting)
         };
         let row = (1..=2).find(has_setting).expect(name);
-        assert!(outage(row) < outage(0) / 2.0, "{name}");
+        // An outage without an end has no figure.
+        let before = outage(0).unwrap_or(f64::INFINITY);
+        assert!(outage(row).expect(name) < before / 2.0, "{name}");
     }
 }
 

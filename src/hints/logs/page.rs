@@ -125,8 +125,8 @@ mod tests {
     #[test]
     fn a_link_keeps_its_target() {
         assert_eq!(
-            without_links("See [`A`](#tilt), [b](b.md), [c](../docs/) or [d](https://d.org)."),
-            "See `A` (operators/symptoms.md#tilt), b (operators/b.md), c (docs/) or d (https://d.org)."
+            without_links("See [`A`](#tilt), [b](README.md), [c](../docs/) or [d](https://d.org)."),
+            "See `A` (operators/symptoms.md#tilt), b (operators/README.md), c (docs/) or d (https://d.org)."
         );
     }
 }

@@ -162,6 +162,8 @@ fn claims(json: &Value) -> Vec<String> {
         "groups/0/lost_writes",
     ];
     claim_rows("/tables/0/rows", "label", &harms);
+    // A wait without an end has no figure.
+    claim_rows("/tables/0/rows", "label", &harms[..2]);
     claim_rows("/drills", "drill", &["figures/measured/outage_ns"]);
     claim_rows("/programs/0/failovers", "failover", &["worst/outage_ns"]);
     claim_rows("/failovers", "failover", &["figures/outage_ns"]);
