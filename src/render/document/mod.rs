@@ -116,7 +116,7 @@ pub fn paragraphs(texts: impl IntoIterator<Item: Into<RichText>>) -> Document {
 
 /// A list with an item for each of `texts`.
 pub fn list(texts: impl IntoIterator<Item: Into<RichText>>) -> Document {
-    let items = texts.into_iter().map(|text| paragraph(text));
+    let items = texts.into_iter().map(paragraph);
     items.map(|body| body.item(ListMarker::Plain)).collect()
 }
 
