@@ -101,7 +101,7 @@ impl<E: Copy> EventQueue<E> {
     /// comes first, and with equal ties the one pushed first.
     ///
     /// # Panics
-    /// After 2³² pushes since the last [`clear`](Self::clear): a run's event budget is far below
+    /// After 2³² pushes since the last `clear`: a run's event budget is far below
     /// that.
     #[inline(always)]
     pub fn push(&mut self, at: Time, tie: u32, event: E) {

@@ -1,6 +1,6 @@
 //! Unmodified Valkey and Redis binaries as the nodes of a deterministic simulation.
 //!
-//! [`ServerBinarySelection::version`] turns binaries into a behaviour, which runs any scenario through the
+//! [`ServerBinarySelection::behaviour`] turns binaries into a behaviour, which runs any scenario through the
 //! usual [`ScenarioRunner`](rebound_sim::ScenarioRunner):
 //!
 //! ```no_run

@@ -107,7 +107,7 @@ pub struct Arrow {
     pub sent: Time,
     /// The delivery outcome.
     pub fate: ArrowOutcome,
-    /// A label of at most [`Arrow::LABEL`] characters.
+    /// A label of at most `Arrow::LABEL` characters.
     pub label: String,
     /// The full description.
     pub detail: String,

@@ -195,7 +195,7 @@ impl TestDeployment {
         DiscoveryMode::of(&self.plan)
     }
 
-    /// Returns the [label](DiscoveryMode::label) of its mode and platform.
+    /// Returns the label of its mode and platform.
     pub fn label(&self) -> String {
         self.mode().label(self.plan.platform)
     }

@@ -99,7 +99,7 @@ pub struct RequestWarning {
 }
 
 impl OnRequestReport {
-    /// Returns the [label](DiscoveryMode::label) of its deployment.
+    /// Returns the label of its deployment.
     pub fn deployment(&self) -> String {
         self.mode
             .label(self.platform.as_ref().map(|platform| platform.name))

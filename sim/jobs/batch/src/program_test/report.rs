@@ -385,7 +385,7 @@ impl TestFinding {
 impl TestReport {
     pub const SCHEMA: &str = "rebound.test/1";
 
-    /// Returns the [label](DiscoveryMode::label) of its deployment.
+    /// Returns the label of its deployment.
     pub fn deployment(&self) -> String {
         self.mode
             .label(self.platform.as_ref().map(|platform| platform.name))

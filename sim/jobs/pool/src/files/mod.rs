@@ -284,7 +284,7 @@ pub fn read_text(path: &Path) -> Result<String, FileError> {
 /// Reads the text of a JSON file.
 ///
 /// # Errors
-/// If the file cannot be read, exceeds the limits of [`BoundedReader::json`], or is not text.
+/// If the file cannot be read, exceeds the limits of `BoundedReader::json`, or is not text.
 pub fn read_json_text(path: &Path) -> Result<String, FileError> {
     read_json_text_from(open_file(path)?, path)
 }

@@ -8,7 +8,7 @@
 //!
 //! - Each function in `rules` reads the [facts](TrialFacts), and returns the reasons why the trial is
 //!   not "ok". No rule sees what another has returned.
-//! - [`TrialPolicy::severity`] is the table that gives each reason its result. The fields of the
+//! - `TrialPolicy::severity` is the table that gives each reason its result. The fields of the
 //!   policy are the only differences between the commands.
 //! - [`verdict`] decides whether a command passes. Every command that can fail for harm calls it.
 //! - `words` has the sentences. No result depends on them.
