@@ -97,8 +97,8 @@ pub fn means(variants: &VariantComparison) -> Document {
 
 fn format_cell(metric: Metric, figure: Option<&VariantMetricStats>) -> String {
     let Some(figure) = figure else {
-        let is_loss = metric == Metric::LostWrites;
-        return if is_loss { "not counted" } else { ENDLESS }.to_owned();
+        let is_outage = matches!(metric, Metric::ReadOutage | Metric::WriteOutage);
+        return if is_outage { ENDLESS } else { "not counted" }.to_owned();
     };
     let margin = (figure.high - figure.mean).max(figure.mean - figure.low);
     let value = mean(metric.unit(), figure.mean);
