@@ -12,6 +12,7 @@ use crate::abi::CHANNEL_FD;
 use crate::mapping_base::{self, limits};
 use crate::seccomp::{ALLOW, SeccompFilter, fail_with};
 use crate::syscall::{self as sys, syscall};
+use crate::traced::stop_sharing_traps;
 
 const LIBRARY_FD: u64 = CHANNEL_FD + 1;
 /// The size of the stack on which the child runs until `exec`.
@@ -183,6 +184,8 @@ pub(crate) unsafe fn start_child(prepare_and_exec: &dyn Fn() -> io::Result<()>) 
     // The elements give the stack its alignment of 16 bytes.
     let mut stack = Box::<[u128]>::new_uninit_slice(STACK_BYTES / size_of::<u128>());
     let top: *mut MaybeUninit<u128> = stack.as_mut_ptr_range().end;
+    stop_sharing_traps();
+
     // A handler of the simulator must not run in the child, on the simulator's memory.
     let mask = swap_signal_mask(u64::MAX);
     let mut pre_exec = PreExecArgs {

@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use rebound_engine::Time;
 use rebound_preload::abi::{HandOffFutex, MAX_THREADS, RESTART, request};
+use rebound_preload::traced::stop_sharing_traps;
 use rustix::io::Errno;
 use rustix::thread::{futex, sched_yield};
 
@@ -351,6 +352,9 @@ impl EmulatedKernel {
 
     /// Lets the thread in `slot` run.
     pub(super) fn grant_turn(&self, slot: usize) {
+        // A server lacks the traps of a traced program, which may have had the previous turn.
+        stop_sharing_traps();
+
         let hand_off = &self.channel.to_thread[slot];
         if hand_off.grant() {
             // If the wake-up fails, the thread never calls back, and `await_call` reports that.

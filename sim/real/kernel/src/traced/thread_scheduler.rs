@@ -1,7 +1,7 @@
 //! Runs a traced program's threads one at a time, and charges virtual time for their calls.
 
 use rebound_engine::Time;
-use rebound_preload::traced::{Tracee, TraceeStatus};
+use rebound_preload::traced::{Tracee, TraceeStatus, share_traps};
 
 use super::threads::{TracedThread, TracedThreadState};
 use super::tracer::{WaitScope, unexpected_stop};
@@ -248,6 +248,8 @@ impl TracedKernel {
 
     /// Runs the current thread up to its next stop. Returns `None` if it spins instead.
     fn resume_thread(&mut self, signal: i32) -> Result<Option<TraceeStatus>, KernelError> {
+        share_traps();
+
         let tracee = self.thread().tracee;
         if self.threads.len() == 1 && self.next_timer() == NEVER {
             return self.tracer.resume(tracee, signal).map(Some);

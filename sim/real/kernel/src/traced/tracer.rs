@@ -8,7 +8,9 @@ use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 
-use rebound_preload::traced::{Registers, Tracee, TraceeStatus, spawn_traced, wait_for_group};
+use rebound_preload::traced::{
+    Registers, Tracee, TraceeStatus, spawn_traced, stop_sharing_traps, wait_for_group,
+};
 
 use super::watchdog::SpinWatchdog;
 use crate::error::KernelError;
@@ -243,6 +245,7 @@ impl Drop for Tracer {
         while let Some(tracee) = self.alive.first() {
             self.kill(*tracee);
         }
+        stop_sharing_traps();
     }
 }
 
