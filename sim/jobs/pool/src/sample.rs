@@ -69,7 +69,7 @@ impl SampleBudget {
             for seed in 0..probes {
                 // The job repeats this run, and then reports its error.
                 let run = RunSpec::new(Arc::clone(plan), version, seed).run(&mut NoTrace);
-                events += run.ok()?.events;
+                events += run.ok()?.effective_events();
                 if events / probes > budget / self.min_seeds.max(1) {
                     return None;
                 }
@@ -106,9 +106,9 @@ impl SampleBudget {
 /// Returns the work of a run in events. Real servers add a cost for each process and virtual second.
 pub fn work_of_run(plan: &Plan, version: &Behaviour, run: &RunReport) -> u64 {
     if version.binaries().is_none() {
-        return run.events;
+        return run.effective_events();
     }
     let processes = (plan.nodes.len() + plan.sentinels().count()) as u64;
     let seconds = run.virtual_ns / 1_000_000_000;
-    run.events + seconds * processes * EVENTS_PER_REAL_SECOND
+    run.effective_events() + seconds * processes * EVENTS_PER_REAL_SECOND
 }

@@ -77,19 +77,17 @@ fn has_unplanned_keys(plan: &Plan) -> bool {
 
 /// Returns the keys of all clients. The clients of a group share theirs, unless it has `own_keys`.
 fn used_keys(plan: &Plan) -> impl Iterator<Item = u32> {
-    let mut first_client = 0;
     let specs = client_specs(plan, RedirectLoopGuard::AsLibrary);
     plan.modelled_groups()
         .iter()
         .zip(specs)
-        .flat_map(move |(group, spec)| {
+        .flat_map(|(group, spec)| {
             let distinct = if group.workload.own_keys {
                 group.count
             } else {
                 group.count.min(1)
             };
-            let clients = first_client..first_client + distinct;
-            first_client += group.count;
+            let clients = group.first_client..group.first_client + distinct;
             clients.flat_map(move |client| spec.routed_keys(ClientId(client)))
         })
 }

@@ -307,6 +307,12 @@ impl RunReport {
     /// The value of [`RunReport::schema`].
     pub const SCHEMA: &str = "rebound.run/1";
 
+    /// Returns the size of the run for a budget, in events. One event can carry a whole pipeline, each
+    /// of whose commands costs about as much as an event.
+    pub fn effective_events(&self) -> u64 {
+        self.events.max(self.commands.issued)
+    }
+
     /// Returns whether the scenario states a rule that applied to no request of this run.
     pub fn has_untested_rule(&self) -> bool {
         self.stated_rule.is_some() && self.hand_overs.is_none_or(|counts| counts.requests == 0)

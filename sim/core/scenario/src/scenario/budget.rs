@@ -206,7 +206,8 @@ impl Plan {
         }
     }
 
-    /// Returns the cost of a run with this many `events`, including its plan, world and report.
+    /// Returns the cost of a run with this many [events](crate::results::RunReport::effective_events),
+    /// including its plan, world and report.
     pub fn work_of(&self, events: u64) -> u64 {
         const MIN_PREPARATION: u64 = 2_000;
         const PREPARATION_PER_STEP: u64 = 20;

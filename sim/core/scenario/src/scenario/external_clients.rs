@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use super::budget::EXTERNAL_CLIENT_EVENTS;
 use super::intervention::Intervention;
+use super::plan::number_clients;
 use super::programs::busy_loop::BusyLoop;
 use super::programs::requests::{DroppedJob, ProgramRequest, RequestNames};
 use super::programs::sockets::{DeliveryQuery, SynResponse};
@@ -345,6 +346,7 @@ pub struct ClientExitState {
 pub(super) fn external_group(name: &str, start: Addr) -> ClientGroup {
     ClientGroup {
         name: name.to_owned(),
+        first_client: 0,
         count: 1,
         start: vec![start],
         arrive: (Time::ZERO, Time::ZERO),
@@ -365,7 +367,7 @@ impl Plan {
 
     /// Returns the number of modelled clients, which is the ID of the first external one.
     pub fn modelled_clients(&self) -> u32 {
-        self.modelled_groups().iter().map(|group| group.count).sum()
+        self.modelled_groups().last().map_or(0, ClientGroup::end)
     }
 
     /// Returns `true` if a client belongs to a program or to a session of `serve`.
@@ -419,6 +421,7 @@ impl Plan {
             groups: clients.iter().map(own_group).collect(),
             ..self.clone()
         };
+        number_clients(&mut plan.groups);
         plan.zones.groups = vec![self.zones.of_group(group); clients.len()];
         plan.redirect_group_paths(|other| (other == group).then_some(HostSelector::Clients));
         plan.attach_recording(recording);

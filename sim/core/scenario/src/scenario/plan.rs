@@ -251,6 +251,8 @@ pub enum HostSelector {
 pub struct ClientGroup {
     /// The group's name.
     pub name: String,
+    /// The ID of its first client, which is the number of clients in the groups before it.
+    pub first_client: u32,
     /// The number of clients.
     pub count: u32,
     /// The seed addresses: client `i` of the group connects to `start[i % start.len()]` first.
@@ -261,6 +263,22 @@ pub struct ClientGroup {
     pub policy: Policy,
     /// The application.
     pub workload: Workload,
+}
+
+impl ClientGroup {
+    /// Returns the ID that follows those of its clients.
+    pub(super) fn end(&self) -> u32 {
+        self.first_client + self.count
+    }
+}
+
+/// Gives the clients consecutive IDs. Call this after a change to the groups' order or sizes.
+pub(super) fn number_clients(groups: &mut [ClientGroup]) {
+    let mut next_client = 0;
+    for group in groups {
+        group.first_client = next_client;
+        next_client = group.end();
+    }
 }
 
 /// A step of the timeline.
@@ -477,7 +495,7 @@ impl Plan {
 
     /// Returns the number of clients.
     pub fn clients(&self) -> u32 {
-        self.groups.iter().map(|group| group.count).sum()
+        self.groups.last().map_or(0, ClientGroup::end)
     }
 
     /// Returns the operator's commands in the timeline and in faults.
@@ -553,8 +571,8 @@ impl Plan {
 
     /// Returns the Sentinel on a host.
     pub(crate) fn sentinel_at(&self, host: HostId) -> Option<SentinelId> {
-        self.sentinels()
-            .find(|sentinel| self.sentinel_host(*sentinel) == host)
+        let index = host.0.checked_sub(self.endpoint_count())?;
+        (host.0 < self.servers()).then_some(SentinelId(index as u8))
     }
 
     /// Returns a Sentinel's address. These follow the addresses of nodes and names.
@@ -701,14 +719,8 @@ impl Plan {
 
     /// Returns the index of a client's group, and the client's index within it.
     pub fn group_of(&self, client: u32) -> (usize, u32) {
-        let mut rest = client;
-        for (index, group) in self.groups.iter().enumerate() {
-            if rest < group.count {
-                return (index, rest);
-            }
-            rest -= group.count;
-        }
-        unreachable!("client {client} is in no group")
+        let index = self.groups.partition_point(|group| group.end() <= client);
+        (index, client - self.groups[index].first_client)
     }
 
     /// Returns the forward and the backward profile of the connections from one host to another.

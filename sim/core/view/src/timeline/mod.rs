@@ -440,6 +440,11 @@ impl Sink for TimelineBuilder {
                 self.window.until = Some(record.at.nanos());
             }
         }
+
+        // Only the bands go on after the window, and clients have none.
+        if self.window.is_over(record.at) && matches!(record.event, Event::Client(..)) {
+            return;
+        }
         self.run.observe(record);
 
         if matches!(record.event, Event::Node(..) | Event::Fault { .. }) {
@@ -486,7 +491,9 @@ impl Sink for TimelineBuilder {
     }
 
     fn sent(&mut self, sending: &OutgoingMessage) {
-        self.run.on_sent(sending);
+        if !self.window.is_over(sending.at) {
+            self.run.on_sent(sending);
+        }
     }
 
     fn annotate(&mut self, _: Time, _: HostId, annotation: &Annotation) {

@@ -78,7 +78,7 @@ impl<'a> FlaggedRun<'a> {
             let reason = "Reruns of real processes take too long.";
             return Ok(Some(self.without_reruns(worst, reason)));
         }
-        if MIN_RUNS * self.case.plan.work_of(self.report.events) > budget {
+        if MIN_RUNS * self.case.plan.work_of(self.report.effective_events()) > budget {
             return Ok(Some(self.without_reruns(worst, OVER_BUDGET)));
         }
 

@@ -146,7 +146,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
     /// Sets a budget of events. The unchanged run had `report` and `outages`.
     pub fn limit(&mut self, budget: u64, report: &RunReport, outages: &[ExplainedOutage]) {
         self.budget = Some(budget);
-        self.estimate = self.case.plan.work_of(report.events);
+        self.estimate = self.case.plan.work_of(report.effective_events());
         self.outages
             .insert(key(&[], self.case.seed), outages.to_vec());
     }
@@ -215,7 +215,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
 
         let rerun = self.executor.execute(&case)?;
         if let Some(Rerun { report, .. }) = &rerun {
-            let work = case.plan.work_of(report.events);
+            let work = case.plan.work_of(report.effective_events());
             self.spend(work);
             if is_limited && report.stopped.is_some() {
                 self.is_exhausted = true;
@@ -379,7 +379,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
         let Some((rerun, case)) = rerun.zip(self.changed(changes, seed)) else {
             return Ok(Vec::new());
         };
-        let events = RUNS_PER_EXPLANATION * case.plan.work_of(rerun.report.events);
+        let events = RUNS_PER_EXPLANATION * case.plan.work_of(rerun.report.effective_events());
         if self.remaining().saturating_sub(reserve) < events {
             self.is_exhausted = true;
             return Ok(Vec::new());

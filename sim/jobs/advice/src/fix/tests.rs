@@ -248,12 +248,26 @@ fn the_reruns_stay_within_their_budget() {
     let case = planned(text);
     let report = execute(&case).report;
 
-    let work = case.plan.work_of(report.events);
+    let work = case.plan.work_of(report.effective_events());
     let mut reruns = Reruns::new(&ModelExecutor, case);
     reruns.limit(work * 7 / 2, &report, &[]);
     let executed = (0..10).filter(|seed| reruns.run(&[], *seed, 0).unwrap().is_some());
     assert_eq!(executed.count(), 3);
     assert!(reruns.is_exhausted);
+}
+
+#[test]
+fn the_commands_of_a_pipeline_count_against_the_budget() {
+    let text = "{name: s, nodes: [{name: a}], clients: [{name: app, workload: {pipeline: 20}}]}";
+    let case = planned(text);
+    let report = execute(&case).report;
+    let commands = report.commands.issued;
+    assert!(commands > 3 * report.events);
+
+    let mut reruns = Reruns::new(&ModelExecutor, case);
+    reruns.limit(commands * 3, &report, &[]);
+    let executed = (0..10).filter(|seed| reruns.run(&[], *seed, 0).unwrap().is_some());
+    assert_eq!(executed.count(), 2);
 }
 
 #[test]
@@ -355,7 +369,7 @@ phases: {load_until: 8s}";
     for (budget, status) in [
         (0, FixStatus::NotRun),
         (
-            7 * flagged.case.plan.work_of(report.events),
+            7 * flagged.case.plan.work_of(report.effective_events()),
             FixStatus::Unconfirmed,
         ),
         (EVENT_BUDGET, FixStatus::Confirmed),

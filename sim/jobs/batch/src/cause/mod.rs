@@ -111,7 +111,8 @@ pub fn cause(
     // A run that follows a given schedule has no random continuations.
     if options.samples_continuations && !variations.follows_schedule() {
         let found_at = Time(finding.at_ns);
-        let curve = ReproductionCurve::sample(&variations, &decided, found_at, run.events)?;
+        let curve =
+            ReproductionCurve::sample(&variations, &decided, found_at, run.effective_events())?;
         let story = summary::story(case, finding)?;
         for jump in curve.decisive_jumps(&decided) {
             report.turns.push(analyse_jump(&variations, &jump, &story)?);

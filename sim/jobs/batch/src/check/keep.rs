@@ -91,7 +91,7 @@ fn complete_entry(
     }
     // An entry from the other architecture stays as it is.
     if entry.harm.is_some() && entry.architecture_mismatch().is_none() {
-        entry.further_runs = Some(item.measure_further_runs(seed, &entry, run.events));
+        entry.further_runs = Some(item.measure_further_runs(seed, &entry, run.effective_events()));
     }
     Ok(entry)
 }
@@ -119,7 +119,7 @@ fn find_schedule(
         }
 
         // The budget would not pay for recording the run and for one trial.
-        if 2 * run.events > EVENT_BUDGET {
+        if 2 * run.effective_events() > EVENT_BUDGET {
             return None;
         }
         let complete = match &item.plan.choices {
@@ -129,7 +129,7 @@ fn find_schedule(
 
         let mut spent = 0;
         let mut trial = |schedule: &Schedule| {
-            spent += item.plan.work_of(run.events) + replay_cost(schedule);
+            spent += item.plan.work_of(run.effective_events()) + replay_cost(schedule);
             (spent <= EVENT_BUDGET).then(|| reproduces(runner, schedule))
         };
         let mut starts = likely_parts(&complete, run).collect_vec();

@@ -197,7 +197,8 @@ fn run_baseline(
         return Ok((initial, runs));
     }
 
-    let count = (BASELINE_EVENTS / runs[&0].0.events.max(1)).clamp(MIN_SEEDS, DEFAULT_MAX_SEEDS);
+    let count = (BASELINE_EVENTS / runs[&0].0.effective_events().max(1))
+        .clamp(MIN_SEEDS, DEFAULT_MAX_SEEDS);
     runs.extend(run(MIN_SEEDS..count, None)?);
     Ok((Seeds(0..count), runs))
 }

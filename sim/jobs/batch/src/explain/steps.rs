@@ -239,7 +239,8 @@ pub(super) fn required_steps(
     }
 
     let is_real = case.version.binaries().is_some();
-    let cost = case.plan.work_of(report.events) + u64::from(is_real) * REAL_START_EVENTS;
+    let cost =
+        case.plan.work_of(report.effective_events()) + u64::from(is_real) * REAL_START_EVENTS;
     let most_reruns = MAX_RERUNS.max(UNNOTICED_EVENTS / cost);
     let by_seed = RunSpec::new(Arc::clone(&case.plan), case.version, case.seed);
     let mut subsets = StepSubsets {

@@ -228,7 +228,7 @@ impl ShrinkCandidate {
             return ShrinkTrialResult::rejected(plan.work_of(0));
         };
 
-        let cost = plan.work_of(report.events) + replay_cost(&self.choices);
+        let cost = plan.work_of(report.effective_events()) + replay_cost(&self.choices);
 
         let is_small = report.commands.issued <= most.commands;
         let is_complete = !report

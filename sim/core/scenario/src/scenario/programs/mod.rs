@@ -36,7 +36,8 @@ use rebound_server::text::no_such;
 use rebound_server::valkey::{AddressBook, NodeId};
 
 use super::external_clients::{ExternalClientIdentity, RecordedClients, external_group};
-use super::{Action, HostSelector, Plan, ScenarioError};
+use super::plan::number_clients;
+use super::{Action, ClientGroup, HostSelector, Plan, ScenarioError};
 
 /// The target of a program that replaces all client groups.
 pub const ALL_CLIENTS: &str = "clients";
@@ -123,6 +124,7 @@ impl Plan {
             }
             plan.groups.push(group);
         }
+        number_clients(&mut plan.groups);
         origins.extend(replaced);
 
         // Zones, network paths and actions refer to groups by index, so they follow the new order.
@@ -241,6 +243,7 @@ impl Plan {
             }
             (programs.clients, programs.unrecorded) = (clients, Some(Arc::clone(self)));
         }
+        number_clients(&mut plan.groups);
         plan.attach_recording(recording);
         plan
     }
@@ -288,7 +291,7 @@ impl Plan {
     /// Returns the first client of a program. Its host is the program's machine.
     pub fn first_client_of_program(&self, program: usize) -> ClientId {
         let before = &self.groups[..self.modelled_groups().len() + program];
-        ClientId(before.iter().map(|group| group.count).sum())
+        ClientId(before.last().map_or(0, ClientGroup::end))
     }
 
     /// Returns the hosts of the programs, which accept connections from each other.

@@ -5,7 +5,7 @@ use super::nodes::first_primary;
 use super::{FieldError, Result, check};
 use crate::scenario::ClusterPlan;
 use crate::scenario::format::ScenarioFile;
-use crate::scenario::plan::{ClientGroup, NodePlan};
+use crate::scenario::plan::{ClientGroup, NodePlan, number_clients};
 use crate::scenario::string_or_object::{ClientPolicySpec, NameList};
 use rebound_client::{ClientSpec, PRESETS, Policy, Workload, WorkloadPace, check_in_cluster};
 use rebound_engine::{Duration, RunLimits, Time};
@@ -73,6 +73,8 @@ pub fn groups(
         }
         groups.push(resolved);
     }
+
+    number_clients(&mut groups);
     Ok(groups)
 }
 
@@ -127,6 +129,7 @@ fn resolve_group(
     };
     Ok(ClientGroup {
         name: group.name.clone(),
+        first_client: 0,
         count,
         start,
         arrive: (from, to),

@@ -57,10 +57,11 @@ impl SeedRetest<'_> {
 
         let run = self.kept.measure(self.seed, None)?;
         let mut entry = self.entry.kept_with_harm(&self.kept.plan, &run);
-        entry.further_runs = Some(
-            self.kept
-                .measure_further_runs(self.seed, &entry, run.events),
-        );
+        entry.further_runs = Some(self.kept.measure_further_runs(
+            self.seed,
+            &entry,
+            run.effective_events(),
+        ));
         Ok(entry)
     }
 }
