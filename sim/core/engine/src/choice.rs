@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
+use compact_str::CompactString;
 use serde::{Deserialize, Serialize};
 
 use crate::time::{Duration, Time};
@@ -60,9 +61,9 @@ impl RandomChoicePurpose {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RandomChoiceName {
     /// The owner of the choice, such as `app/0` or `app/0>old`.
-    pub subject: String,
+    pub subject: CompactString,
     /// The quantity that it decides, such as `think`.
-    pub what: String,
+    pub what: CompactString,
     /// The part of the subject, such as its second connection, counted from one.
     pub part: Option<u32>,
     /// The occurrence, counted from one.
@@ -105,8 +106,8 @@ impl FromStr for RandomChoiceName {
             None => (None, count(which)?),
         };
         Ok(RandomChoiceName {
-            subject: subject.to_owned(),
-            what: what.to_owned(),
+            subject: subject.into(),
+            what: what.into(),
             part,
             number,
         })
@@ -182,11 +183,30 @@ pub struct Schedule {
     pub choices: BTreeMap<RandomChoiceName, ChoiceValue>,
 }
 
-impl FromIterator<(RandomChoiceName, ChoiceValue)> for Schedule {
-    fn from_iter<I: IntoIterator<Item = (RandomChoiceName, ChoiceValue)>>(choices: I) -> Schedule {
+impl Schedule {
+    /// Returns the choices whose index and name `stays` accepts.
+    #[must_use]
+    pub fn filtered(&self, stays: &dyn Fn(usize, &RandomChoiceName) -> bool) -> Schedule {
+        let mut kept = Vec::new();
+        for (index, (name, answer)) in self.choices.iter().enumerate() {
+            if stays(index, name) {
+                kept.push((name.clone(), *answer));
+            }
+        }
+        Schedule::sorted(kept)
+    }
+
+    /// This is not generic, so the sort is optimised even if its caller's crate is not.
+    fn sorted(choices: Vec<(RandomChoiceName, ChoiceValue)>) -> Schedule {
         Schedule {
             choices: choices.into_iter().collect(),
         }
+    }
+}
+
+impl FromIterator<(RandomChoiceName, ChoiceValue)> for Schedule {
+    fn from_iter<I: IntoIterator<Item = (RandomChoiceName, ChoiceValue)>>(choices: I) -> Schedule {
+        Schedule::sorted(choices.into_iter().collect())
     }
 }
 

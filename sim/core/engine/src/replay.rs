@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use compact_str::CompactString;
+
 use crate::choice::{ChoiceValue, RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule};
 use crate::time::{Duration, Time};
 
@@ -106,7 +108,7 @@ impl RandomDrawCounts {
 /// An interner of subject names.
 #[derive(Debug, Default)]
 pub(super) struct ChoiceSubjectTable {
-    names: Vec<String>,
+    names: Vec<CompactString>,
     by_name: BTreeMap<String, ChoiceSubjectId>,
 }
 
@@ -116,7 +118,7 @@ impl ChoiceSubjectTable {
             return *subject;
         }
         let subject = ChoiceSubjectId(self.names.len() as u32);
-        self.names.push(name.to_owned());
+        self.names.push(name.into());
         self.by_name.insert(name.to_owned(), subject);
         subject
     }
@@ -124,7 +126,7 @@ impl ChoiceSubjectTable {
     fn choice_name(&self, key: RandomChoiceKey, what: &str) -> RandomChoiceName {
         RandomChoiceName {
             subject: self.names[key.subject.0 as usize].clone(),
-            what: what.to_owned(),
+            what: what.into(),
             part: key.part,
             number: key.number,
         }
@@ -204,9 +206,27 @@ pub enum ReplayFallback {
 /// A choice of the replayed schedule.
 #[derive(Debug)]
 struct ReplayedChoice {
-    what: String,
+    key: RandomChoiceKey,
     answer: ChoiceValue,
     used: bool,
+}
+
+/// The choices of the replayed schedule about one subject and topic, sorted by key.
+#[derive(Debug)]
+struct ReplayedTopic {
+    what: CompactString,
+    choices: Vec<ReplayedChoice>,
+}
+
+impl ReplayedTopic {
+    /// Returns the value of a choice and marks it as used, if the schedule has it in the right unit.
+    fn take(&mut self, key: RandomChoiceKey, spec: RandomChoiceSpec) -> Option<u64> {
+        let index = self.choices.binary_search_by_key(&key, |choice| choice.key);
+        let choice = &mut self.choices[index.ok()?];
+        let value = spec.unit.to_raw_value(choice.answer)?;
+        choice.used = true;
+        Some(value.clamp(spec.range.0, spec.range.1))
+    }
 }
 
 /// The state of a replay.
@@ -214,43 +234,49 @@ struct ReplayedChoice {
 pub(super) struct ScheduleReplayState {
     fallback: ReplayFallback,
     counts: RandomDrawCounts,
-    given_choices: BTreeMap<RandomChoiceKey, Vec<ReplayedChoice>>,
-    /// Indexed by subject: `true` if the schedule has a choice for it.
-    subjects: Vec<bool>,
+    /// Indexed by subject.
+    given: Vec<Vec<ReplayedTopic>>,
 }
 
 impl ScheduleReplayState {
-    /// Indexes the choices of `schedule` by key, and notes which subjects have any.
+    /// Groups the choices of `schedule` by subject and topic.
     pub fn new(
         schedule: &Schedule,
         fallback: ReplayFallback,
         subjects: &mut ChoiceSubjectTable,
     ) -> ScheduleReplayState {
-        let mut given: BTreeMap<RandomChoiceKey, Vec<ReplayedChoice>> = BTreeMap::new();
-        let mut has_choices = Vec::new();
-        for (name, answer) in &schedule.choices {
-            let subject = subjects.number(&name.subject);
-            let index = subject.0 as usize;
-            has_choices.resize(has_choices.len().max(index + 1), false);
-            has_choices[index] = true;
+        let mut given: Vec<Vec<ReplayedTopic>> = Vec::new();
 
-            let key = RandomChoiceKey {
-                subject,
-                part: name.part,
-                number: name.number,
-            };
-            given.entry(key).or_default().push(ReplayedChoice {
-                what: name.what.clone(),
-                answer: *answer,
-                used: false,
-            });
+        // The schedule is sorted by name, so the choices of one subject and topic are adjacent.
+        let mut rest = schedule.choices.iter().peekable();
+        while let Some(&(first, _)) = rest.peek() {
+            let subject = subjects.number(&first.subject);
+            let mut choices = Vec::new();
+            while let Some((name, &answer)) =
+                rest.next_if(|(name, _)| name.subject == first.subject && name.what == first.what)
+            {
+                let key = RandomChoiceKey {
+                    subject,
+                    part: name.part,
+                    number: name.number,
+                };
+                choices.push(ReplayedChoice {
+                    key,
+                    answer,
+                    used: false,
+                });
+            }
+
+            let index = subject.0 as usize;
+            given.resize_with(given.len().max(index + 1), Vec::new);
+            let what = first.what.clone();
+            given[index].push(ReplayedTopic { what, choices });
         }
 
         ScheduleReplayState {
             fallback,
             counts: RandomDrawCounts::default(),
-            given_choices: given,
-            subjects: has_choices,
+            given,
         }
     }
 
@@ -262,25 +288,22 @@ impl ScheduleReplayState {
         spec: RandomChoiceSpec,
         drawn: u64,
     ) -> u64 {
-        let has_any = self.subjects.get(subject.0 as usize) == Some(&true);
-        let number = match (has_any, spec.default) {
-            // Most subjects are not in the schedule, so their draws need no counting.
-            (false, DefaultChoice::Always(value)) => {
-                return self.fallback_value(topic, drawn, value);
-            }
-            (true, _) | (false, DefaultChoice::InTurn) => {
-                let key = self.counts.next_key(subject, topic);
-                let given = self.given_choices.get_mut(&key).into_iter().flatten();
-                for given in given.filter(|given| given.what == topic.what) {
-                    if let Some(value) = spec.unit.to_raw_value(given.answer) {
-                        given.used = true;
-                        return value.clamp(spec.range.0, spec.range.1);
-                    }
-                }
-                key.number
-            }
-        };
-        self.fallback_value(topic, drawn, spec.default_at(number))
+        let topics = self.given.get_mut(subject.0 as usize);
+        let topics = topics.map_or(&mut [][..], Vec::as_mut_slice);
+        // Most subjects are not in the schedule, so their draws need no counting.
+        if topics.is_empty()
+            && let DefaultChoice::Always(value) = spec.default
+        {
+            return self.fallback_value(topic, drawn, value);
+        }
+
+        let key = self.counts.next_key(subject, topic);
+        if let Some(given) = topics.iter_mut().find(|given| given.what == topic.what)
+            && let Some(value) = given.take(key, spec)
+        {
+            return value;
+        }
+        self.fallback_value(topic, drawn, spec.default_at(key.number))
     }
 
     fn fallback_value(&self, topic: RandomChoicePurpose, drawn: u64, default: u64) -> u64 {
@@ -293,9 +316,9 @@ impl ScheduleReplayState {
 
     /// Returns the choices that the run has not used, sorted.
     pub(crate) fn unmet(&self, subjects: &ChoiceSubjectTable) -> Vec<RandomChoiceName> {
-        let unmet = self.given_choices.iter().flat_map(|(key, given)| {
-            let given = given.iter().filter(|given| !given.used);
-            given.map(|given| subjects.choice_name(*key, &given.what))
+        let unmet = self.given.iter().flatten().flat_map(|topic| {
+            let unused = topic.choices.iter().filter(|choice| !choice.used);
+            unused.map(|choice| subjects.choice_name(choice.key, &topic.what))
         });
         let mut unmet: Vec<_> = unmet.collect();
         unmet.sort();

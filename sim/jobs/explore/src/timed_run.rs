@@ -213,8 +213,8 @@ impl<'t> TimedInterleaving<'t> {
             for number in 1..=u32::from(self.scenario.bounds.commands) {
                 if program % kinds > 0 {
                     let name = RandomChoiceName {
-                        subject: self.client_name(client),
-                        what: "kind".to_owned(),
+                        subject: self.client_name(client).into(),
+                        what: "kind".into(),
                         part: None,
                         number,
                     };
@@ -358,13 +358,10 @@ impl<'t> TimedInterleaving<'t> {
 
         // Draws count from 1, and the handshake has taken the first.
         let number = instants.iter().position(|instant| *instant == at)? as u32 + 2;
+        let acceptor = self.scenario.plan.node_name(to);
         let name = RandomChoiceName {
-            subject: format!(
-                "{}>{}",
-                self.host_name(opener),
-                self.scenario.plan.node_name(to)
-            ),
-            what: what.to_owned(),
+            subject: format!("{}>{acceptor}", self.host_name(opener)).into(),
+            what: what.into(),
             part: Some(position as u32 + 1),
             number,
         };

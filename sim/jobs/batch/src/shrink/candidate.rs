@@ -134,10 +134,11 @@ impl ShrinkCandidate {
             return self;
         }
         let unmet: BTreeSet<&String> = report.unmet_choices.iter().collect();
-        let choices = self.choices.choices.iter();
-        let met = choices.filter(|(name, _)| !unmet.contains(&name.to_string()));
+        let met = self
+            .choices
+            .filtered(&|_, name| !unmet.contains(&name.to_string()));
         ShrinkCandidate {
-            choices: Arc::new(met.map(|(name, answer)| (name.clone(), *answer)).collect()),
+            choices: Arc::new(met),
             scenario: self.scenario,
         }
     }

@@ -46,18 +46,12 @@ pub(crate) fn likely_parts(schedule: &Schedule, run: &RunReport) -> impl Iterato
     let is_command = |name: &RandomChoiceName| COMMAND_KINDS.contains(&name.what.as_str());
     let is_timing = |name: &RandomChoiceName| TIMING_KINDS.contains(&name.what.as_str());
     let is_rare = |name: &RandomChoiceName| !is_command(name) && !is_timing(name);
-    let part = |stays: &dyn Fn(&RandomChoiceName) -> bool| -> Schedule {
-        let choices = schedule.choices.iter().filter(|(name, _)| stays(name));
-        choices
-            .map(|(name, answer)| (name.clone(), *answer))
-            .collect()
-    };
 
     let parts = [
-        part(&|name| is_affected(name) && is_command(name)),
-        part(&is_rare),
-        part(&|name| is_affected(name) || is_rare(name)),
-        part(&|name| !is_timing(name)),
+        schedule.filtered(&|_, name| is_affected(name) && is_command(name)),
+        schedule.filtered(&|_, name| is_rare(name)),
+        schedule.filtered(&|_, name| is_affected(name) || is_rare(name)),
+        schedule.filtered(&|_, name| !is_timing(name)),
     ];
     let sizes = 1..schedule.choices.len();
     parts
@@ -68,22 +62,22 @@ pub(crate) fn likely_parts(schedule: &Schedule, run: &RunReport) -> impl Iterato
 /// Resets all choices of one kind, or about one subject. The largest sets come first.
 pub(super) fn reset_by_kind_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let names = || best.choices.choices.keys();
-    let kinds = by_count(names().map(|name| &name.what));
-    let subjects = by_count(names().map(|name| &name.subject));
+    let kinds = by_count(names().map(|name| name.what.as_str()));
+    let subjects = by_count(names().map(|name| name.subject.as_str()));
     let kinds = kinds.into_iter().map(ChoicesToReset::Kind);
     let subjects = subjects.into_iter().map(ChoicesToReset::Subject);
     kinds.chain(subjects).map(ShrinkEdit::Reset).collect()
 }
 
 /// Returns each name once, the most frequent first.
-fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
-    let mut counts: BTreeMap<&String, usize> = BTreeMap::new();
+fn by_count<'n>(names: impl Iterator<Item = &'n str>) -> Vec<String> {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     for name in names {
         *counts.entry(name).or_default() += 1;
     }
     let mut names: Vec<_> = counts.into_iter().collect();
     names.compact_sort_by_key(|(_, count)| Reverse(*count));
-    names.into_iter().map(|(name, _)| name.clone()).collect()
+    names.into_iter().map(|(name, _)| name.to_owned()).collect()
 }
 
 /// Resets each block of `length` consecutive choices.

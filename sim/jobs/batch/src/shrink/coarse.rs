@@ -300,8 +300,8 @@ impl ClientNamedInFinding {
     /// Returns a schedule that fixes only the command's key, which in a cluster selects the node.
     fn same_key(&self, choices: &Schedule, commands: u32) -> Arc<Schedule> {
         let key = |client: &str, number| RandomChoiceName {
-            subject: client.to_owned(),
-            what: "key".to_owned(),
+            subject: client.into(),
+            what: "key".into(),
             part: None,
             number,
         };
@@ -342,7 +342,7 @@ fn rename_client_choices(choices: &Schedule, client: &str) -> Schedule {
         if owner == client {
             let subject = format!("{first}{}", &name.subject[owner.len()..]);
             return Some(RandomChoiceName {
-                subject,
+                subject: subject.into(),
                 ..name.clone()
             });
         }

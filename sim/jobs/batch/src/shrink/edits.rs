@@ -72,15 +72,11 @@ pub(crate) enum ChoicesToReset {
 impl ChoicesToReset {
     /// Returns `schedule` without these choices.
     pub fn without(&self, schedule: &Schedule) -> Schedule {
-        let stays = |index: usize, name: &RandomChoiceName| match self {
+        schedule.filtered(&|index, name| match self {
             ChoicesToReset::Kind(what) => name.what != *what,
             ChoicesToReset::Subject(subject) => name.subject != *subject,
             ChoicesToReset::Indices(places) => !places.contains(&index),
-        };
-        let choices = schedule.choices.iter().enumerate();
-        let left = choices.filter(|(index, (name, _))| stays(*index, name));
-        left.map(|(_, (name, answer))| (name.clone(), *answer))
-            .collect()
+        })
     }
 }
 

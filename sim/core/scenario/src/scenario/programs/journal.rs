@@ -33,8 +33,8 @@ impl DelaySelection {
     pub fn named_in(schedule: &Schedule, program: &str) -> Vec<NamedDelay> {
         let value = |what: &str, number: u32| {
             let name = RandomChoiceName {
-                subject: program.to_owned(),
-                what: what.to_owned(),
+                subject: program.into(),
+                what: what.into(),
                 part: None,
                 number,
             };
@@ -70,8 +70,8 @@ impl DelaySelection {
         let mut choose = |what: &str, number: u32, value: ChoiceValue| {
             if value != ChoiceValue::Number(0) {
                 let name = RandomChoiceName {
-                    subject: program.to_owned(),
-                    what: what.to_owned(),
+                    subject: program.into(),
+                    what: what.into(),
                     part: None,
                     number,
                 };
