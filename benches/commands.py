@@ -85,6 +85,20 @@ def cluster(nodes: int = 6, slots: list[str] | None = None) -> Files:
     return {"s.yaml": scenario}
 
 
+def sentinel(groups: int = 10, pipeline: int = 1) -> Files:
+    """A crash under Sentinel, with groups of one client. Every latency is a random choice."""
+    workload = f"workload: {{pipeline: {pipeline}}}"
+    clients = ", ".join(f"{{name: app-{group}, {workload}}}" for group in range(groups))
+    scenario = f"""
+        name: sentinel
+        nodes: [{{name: old}}, {{name: new, replica_of: old}}]
+        sentinel: {{down_after: 1s}}
+        clients: [{clients}]
+        timeline: [{{at: 2s, do: {{crash: {{node: old}}}}}}]
+    """
+    return {"s.yaml": scenario}
+
+
 def nodes_conf(nodes: int) -> Files:
     """The `nodes.conf` of a cluster with one replica in each shard."""
     shards = nodes // 2
@@ -124,6 +138,8 @@ SLOTS = Dimension("slots", 500, lambda size: cluster(slots=[f"0-{size - 1}"]))
 SEPARATE_SLOTS = Dimension(
     "separate slots", 100, lambda size: cluster(slots=[str(2 * slot) for slot in range(size)])
 )
+GROUPS = Dimension("groups", 20, sentinel)
+PIPELINE = Dimension("commands in a pipeline", 5, lambda size: sentinel(pipeline=size))
 SEEDS = Dimension("seeds", 20, lambda _: bounce())
 ENTRIES = Dimension("entries", 20, entries)
 STATES = Dimension("states", 10_000, lambda _: bounce())
@@ -133,6 +149,7 @@ SIMULATION = "sweep s.yaml --seeds 1..2 -j1 --no-advice -q --json"
 SWEEP = "sweep s.yaml --seeds 0..{size} -j1"
 SIMULATIONS = f"{SWEEP} --no-advice -q --json"
 RUN = "run s.yaml --no-advice"
+SHRINK = "shrink s.yaml -j1 -o o.json"
 KEEP = "check --keep -j1"
 KEEP_ONE = f"{KEEP} s.yaml --seed 1"
 TEST = "test --failover crash,silent-host -j1 -- {python} writer.py {size}"
@@ -154,9 +171,9 @@ class Row:
 ROWS = [
     *(
         Row("run --no-advice", dimension, RUN, max_ratio=30)
-        for dimension in [CLIENTS, NODES, SECONDS, STEPS, SLOTS, SEPARATE_SLOTS]
+        for dimension in [CLIENTS, GROUPS, NODES, SECONDS, STEPS, SLOTS, SEPARATE_SLOTS]
     ),
-    *(Row("run", dimension, "run s.yaml") for dimension in [CLIENTS, NODES, STEPS]),
+    *(Row("run", dimension, "run s.yaml") for dimension in [CLIENTS, NODES, STEPS, PIPELINE]),
     Row("run --html", CLIENTS, f"{RUN} --html r.html", RUN, max_ratio=3),
     Row("run --record", CLIENTS, f"{RUN} --record r.json"),
     Row("run --schedule", CLIENTS, f"{RUN} --schedule r", preparation=(f"{RUN} --record r",)),
@@ -165,7 +182,7 @@ ROWS = [
     *(Row("replay", dimension, "replay s.yaml") for dimension in [CLIENTS, NODES, SLOTS]),
     Row("replay --all", CLIENTS, "replay s.yaml --all --json"),
     *(Row("cause", dimension, "cause s.yaml -j1") for dimension in [CLIENTS, STEPS]),
-    *(Row("shrink", dimension, "shrink s.yaml -j1 -o o.json") for dimension in [CLIENTS, SLOTS]),
+    *(Row("shrink", dimension, SHRINK) for dimension in [CLIENTS, GROUPS, SLOTS]),
     Row("bisect --seed", FEW_CLIENTS, "bisect s.yaml --seed 1 -j1"),
     *(Row("check --keep", size, KEEP_ONE, RUN, max_ratio=10) for size in [FEW_CLIENTS, CLIENTS]),
     # That is ten runs, since a flagged run takes at least three simulations.

@@ -1,4 +1,4 @@
-//! Tests of generated shards and of zones.
+//! Tests of generated shards, of zones, and of the members of client groups.
 
 use super::*;
 use rebound_net::HostId;
@@ -132,4 +132,16 @@ fn mistakes_in_a_layout_name_their_field() {
         let found = mistake(&document);
         assert!(found.contains(expected), "{found}");
     }
+}
+
+#[test]
+fn each_client_belongs_to_the_group_that_counts_it() {
+    let counts = [3, 1, 2];
+    let groups = counts.map(|count| json!({"name": format!("of-{count}"), "count": count}));
+    let document = json!({"name": "test", "nodes": [{"name": "a"}], "clients": groups});
+    let plan = parse_value(&document).expect("valid");
+
+    let places: Vec<_> = (0..plan.clients()).map(|id| plan.group_of(id)).collect();
+    assert_eq!(places, [(0, 0), (0, 1), (0, 2), (1, 0), (2, 0), (2, 1)]);
+    assert_eq!(plan.client_at(HostId(plan.hosts())), None);
 }
