@@ -89,7 +89,8 @@ extern "C" fn on_fault(signal: c_int) {
     }
 }
 
-#[cfg(all(test, target_arch = "x86_64"))]
+#[cfg(test)]
+#[cfg(target_arch = "x86_64")]
 mod tests {
     use std::process::Command;
     use std::time::Instant;
