@@ -7,8 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use chacha20::ChaCha8Rng;
+use chacha20::rand_core::{Rng, SeedableRng};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::choice::{RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule};
@@ -94,9 +94,15 @@ enum ReplayableRngMode {
 /// The draws per batch: the four blocks that ChaCha computes in parallel.
 const DRAWS: u8 = 32;
 
-/// The precomputed draws of a stream.
-#[repr(align(64))]
-struct RandomDrawBatch([[u8; 8]; DRAWS as usize]);
+/// The precomputed draws of a stream, followed by the fields that a refill reads.
+#[derive(Default)]
+#[repr(C)]
+struct RandomDrawBatch {
+    draws: [[u8; 8]; DRAWS as usize],
+    chacha_stream: u64,
+    /// The number of batches that have been generated under the current key.
+    refills: u64,
+}
 
 /// The random number generator of a run, with named streams, recording and replay.
 #[derive(Default)]
@@ -107,9 +113,6 @@ pub struct RandomChooser {
     /// exhausted. One byte each keeps this table cached in a large world.
     next_draw: Vec<u8>,
     batches: Vec<RandomDrawBatch>,
-    /// Indexed by stream: its ChaCha stream number, and the batches generated under the current
-    /// key.
-    sources: Vec<(u64, u64)>,
     names: Vec<RandomStreamName>,
     /// The current virtual time. It lives here so that recorded choices can be timestamped.
     pub(crate) now: Time,
@@ -128,8 +131,10 @@ impl RandomChooser {
         let id = u32::try_from(self.names.len()).expect("fewer than 2^32 streams");
         let name = name.into();
         self.next_draw.push(DRAWS);
-        self.batches.push(RandomDrawBatch(Default::default()));
-        self.sources.push((xxh3_64(name.name.as_bytes()), 0));
+        self.batches.push(RandomDrawBatch {
+            chacha_stream: xxh3_64(name.name.as_bytes()),
+            ..RandomDrawBatch::default()
+        });
         self.names.push(name);
         StreamId(id)
     }
@@ -154,8 +159,8 @@ impl RandomChooser {
         self.key[..8].copy_from_slice(&seed.to_le_bytes());
         self.key[8..24].copy_from_slice(&purpose);
         self.next_draw.fill(DRAWS);
-        for (_, batches) in &mut self.sources {
-            *batches = 0;
+        for batch in &mut self.batches {
+            batch.refills = 0;
         }
     }
 
@@ -205,8 +210,8 @@ impl RandomChooser {
     }
 
     fn draws_taken(&self, index: usize) -> usize {
-        let (_, batches) = self.sources[index];
-        batches as usize * usize::from(DRAWS) - usize::from(DRAWS - self.next_draw[index])
+        let refills = self.batches[index].refills as usize;
+        refills * usize::from(DRAWS) - usize::from(DRAWS - self.next_draw[index])
     }
 
     /// Returns the choices since [`record`](Self::record), in order. It is empty if recording was
@@ -388,10 +393,12 @@ impl RandomChooser {
         let index = stream.0 as usize;
         let next = self.next_draw[index];
         self.next_draw[index] = next + 1;
-        match self.batches[index].0.get(usize::from(next)) {
-            Some(ready) => u64::from_le_bytes(*ready),
-            None => self.draw_from_new_batch(index),
-        }
+        let Some(ready) = self.batches[index].draws.get(usize::from(next)) else {
+            return self.draw_from_new_batch(index);
+        };
+        // A busy stream is used again soon, and its next draw may begin another cache line.
+        prefetch::beginning(ready, size_of_val(ready) + 1);
+        u64::from_le_bytes(*ready)
     }
 
     /// Prefetches the next draw of a stream.
@@ -399,34 +406,34 @@ impl RandomChooser {
     pub fn prefetch(&self, stream: StreamId) {
         let index = stream.0 as usize;
         let batch = &self.batches[index];
-        if let Some(ready) = batch.0.get(usize::from(self.next_draw[index])) {
+        if let Some(ready) = batch.draws.get(usize::from(self.next_draw[index])) {
             prefetch::beginning(ready, 1);
         } else {
             prefetch::whole(batch);
-            prefetch::whole(&self.sources[index]);
         }
     }
 
     /// Refills a batch. ChaCha can seek, so no stream needs to keep a generator.
     #[cold]
     fn draw_from_new_batch(&mut self, index: usize) -> u64 {
-        let (number, batches) = &mut self.sources[index];
+        let batch = &mut self.batches[index];
+        let taken = batch.refills * u64::from(DRAWS);
         let mut generator = ChaCha8Rng::from_seed(self.key);
-        generator.set_stream(*number);
-        generator.set_word_pos(u128::from(*batches) * u128::from(DRAWS) * 2);
-        generator.fill_bytes(self.batches[index].0.as_flattened_mut());
+        generator.set_stream(batch.chacha_stream);
+        generator.set_word_pos(u128::from(taken) * 2);
+        generator.fill_bytes(batch.draws.as_flattened_mut());
         if let ReplayableRngMode::Importing(import) = &self.mode
             && let Some(LegacyScheduleStream::Draws(draws)) =
                 import.streams.get(&self.names[index].name)
         {
-            let draws = draws.iter().skip(*batches as usize * usize::from(DRAWS));
-            for (slot, draw) in self.batches[index].0.iter_mut().zip(draws) {
+            let draws = draws.iter().skip(taken as usize);
+            for (slot, draw) in batch.draws.iter_mut().zip(draws) {
                 *slot = draw.to_le_bytes();
             }
         }
-        *batches += 1;
+        batch.refills += 1;
         self.next_draw[index] = 1;
-        u64::from_le_bytes(self.batches[index].0[0])
+        u64::from_le_bytes(batch.draws[0])
     }
 
     /// Records or replays a draw under its name, as the mode requires. Returns the value to use,

@@ -2,7 +2,8 @@
 
 use rebound_engine::{MAX_RECORD_BYTES, Time, TraceHashable};
 use rebound_net::HostId;
-use xxhash_rust::xxh3::{Xxh3, xxh3_64};
+use twox_hash::xxhash3_128::{DEFAULT_SECRET_LENGTH, RawHasher, SecretBuffer};
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::Event;
 use rebound_client::{self as client, ClientId};
@@ -17,7 +18,7 @@ const BUFFER_BYTES: usize = 2_048;
 /// Each event type defines its bytes through [`TraceHashable`]. Different sequences of records have
 /// different bytes.
 pub struct TraceHasher {
-    state: Xxh3,
+    state: RawHasher<&'static [u8; DEFAULT_SECRET_LENGTH]>,
     buffer: [u8; BUFFER_BYTES + MAX_RECORD_BYTES],
     used: usize,
 }
@@ -25,7 +26,7 @@ pub struct TraceHasher {
 impl Default for TraceHasher {
     fn default() -> Self {
         TraceHasher {
-            state: Xxh3::new(),
+            state: RawHasher::new(SecretBuffer::default()),
             buffer: [0; BUFFER_BYTES + MAX_RECORD_BYTES],
             used: 0,
         }
@@ -35,8 +36,7 @@ impl Default for TraceHasher {
 impl TraceHasher {
     /// Restarts the hash.
     pub fn reset(&mut self) {
-        self.state.reset();
-        self.used = 0;
+        *self = TraceHasher::default();
     }
 
     /// Adds one record.
@@ -90,14 +90,14 @@ impl TraceHasher {
 
     /// Returns the hash of all records so far.
     pub fn finish(&mut self) -> u128 {
-        self.state.update(&self.buffer[..self.used]);
+        self.state.write(&self.buffer[..self.used]);
         self.used = 0;
-        self.state.digest128()
+        self.state.finish_128()
     }
 
     #[cold]
     fn flush(&mut self) {
-        self.state.update(&self.buffer[..BUFFER_BYTES]);
+        self.state.write(&self.buffer[..BUFFER_BYTES]);
         self.buffer.copy_within(BUFFER_BYTES..self.used, 0);
         self.used -= BUFFER_BYTES;
     }
