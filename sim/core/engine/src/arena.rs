@@ -84,16 +84,19 @@ impl<T> ListArena<T> {
         self.links.get(id.0 as usize)
     }
 
-    /// Prefetches a node.
+    /// Returns the value under a cursor, advances the cursor and prefetches its next node.
     #[inline]
-    pub(crate) fn prefetch(&self, id: ListIndex) {
-        prefetch::element(&self.links, id.0 as usize);
+    pub(crate) fn advance(&self, cursor: &mut ListIndex) -> Option<&T> {
+        let link = self.get(*cursor)?;
+        *cursor = link.next;
+        prefetch::element(&self.links, link.next.0 as usize);
+        Some(&link.value)
     }
 
     /// Prefetches the node that the next insertion will use.
     #[inline]
     pub fn prefetch_free(&self) {
-        self.prefetch(self.free);
+        prefetch::element(&self.links, self.free.0 as usize);
     }
 
     /// Iterates over the indices and values of the list that begins at `first`.

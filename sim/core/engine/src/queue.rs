@@ -34,6 +34,9 @@ const BURST: usize = 6;
 /// The number of events that [`EventQueue::fill_lookahead`] pops early.
 pub(crate) const AHEAD: usize = 12;
 
+/// The memory of an event is likely to stay in the cache for this many pushes after its own.
+const CACHED_PUSHES: u32 = 2_048;
+
 /// A pending event.
 #[derive(Copy, Clone)]
 struct QueueEntry<E> {
@@ -292,7 +295,7 @@ impl<E: Copy> EventQueue<E> {
             self.horizon = Time(entry.at.0.saturating_add(1));
         }
         for cursor in &mut self.cursors {
-            Self::advance(cursor, &self.entries);
+            self.entries.advance(cursor);
         }
     }
 
@@ -313,20 +316,14 @@ impl<E: Copy> EventQueue<E> {
         self.ahead.get(others).map(|entry| entry.event)
     }
 
-    /// Guesses an event that is due soon. It skips some, and may return one that has already run.
+    /// Guesses an event that is due soon, and whose memory may have left the cache. It skips some,
+    /// and may return one that has already run.
     #[inline]
     pub(crate) fn guess_upcoming_event(&mut self) -> Option<E> {
         let mut cursors = self.cursors.iter_mut();
-        cursors.find_map(|cursor| Self::advance(cursor, &self.entries))
-    }
-
-    /// Returns the event under a cursor, advances the cursor and prefetches its next entry.
-    #[inline]
-    fn advance(cursor: &mut ListIndex, entries: &ListArena<QueueEntry<E>>) -> Option<E> {
-        let link = entries.get(*cursor)?;
-        *cursor = link.next;
-        entries.prefetch(link.next);
-        Some(link.value.event)
+        let entry = cursors.find_map(|cursor| self.entries.advance(cursor))?;
+        let later_pushes = self.pushed - entry.order as u32;
+        (later_pushes >= CACHED_PUSHES).then_some(entry.event)
     }
 
     /// Returns the bytes that `pending` events take if all are due at once.
@@ -434,10 +431,10 @@ mod tests {
 
     /// Events that are spread thinly, and a burst.
     #[test]
-    fn most_events_are_foreseen_shortly_before_they_come() {
+    fn most_old_events_are_foreseen_shortly_before_they_come() {
         for apart in [20_000, 20] {
             let mut queue = EventQueue::default();
-            for event in 0..10_000_u64 {
+            for event in 0..10_000 + u64::from(CACHED_PUSHES) {
                 queue.push(Time(event * apart), 0, event);
             }
             let mut foreseen = std::collections::BTreeSet::new();
@@ -449,6 +446,7 @@ mod tests {
                 );
             }
             assert!(foreseen.len() > 9_000, "{}", foreseen.len());
+            assert!(foreseen.last() < Some(&10_000), "the latest are cached");
         }
     }
 

@@ -13,9 +13,9 @@ use crate::time::{Duration, Time};
 /// The number of events over which the event rate is measured.
 const SAMPLE: u32 = 64;
 
-/// A sample that spans less time than this is a burst. With events 2.5 µs apart, popping them early
-/// took a fifth more time than guessing.
-const BURST_SPAN: Duration = Duration(SAMPLE as u64 * 1_500);
+/// A sample that spans less time than this is a burst. With sparser events, popping them early
+/// takes more time than guessing.
+const BURST_SPAN: Duration = Duration(SAMPLE as u64 * 700);
 
 /// The state of the prefetch pipeline.
 pub(crate) struct EventCachePrefetcher<E> {
