@@ -286,9 +286,10 @@ impl Dataset {
     /// Returns the value of `key`, even if it has expired.
     #[inline]
     pub fn get(&self, key: u32) -> StoredValue {
-        let value = self.values.get(key as usize);
-        let value = value.or_else(|| self.external_keys.get(&key));
-        value.copied().unwrap_or_default()
+        match self.values.get(key as usize) {
+            Some(value) => *value,
+            None => self.external_keys.get(&key).copied().unwrap_or_default(),
+        }
     }
 
     /// Returns all keys, including expired ones.
@@ -348,7 +349,7 @@ impl Dataset {
     }
 
     /// Marks `write` as applied, and returns whether it already was.
-    #[inline]
+    #[inline(always)]
     fn mark_applied(&mut self, write: WriteId) -> bool {
         if write == WriteId::NONE {
             return false;
@@ -401,6 +402,7 @@ impl Dataset {
         Ok(&mut self.lists[list as usize])
     }
 
+    #[inline(always)]
     fn drop_list(&mut self, value: StoredValue) {
         if let StoredValue::List(list) = value {
             self.lists[list as usize].clear();

@@ -21,9 +21,9 @@ use rebound_scenario::scenario::intervention::ExecutionEvidence;
 use rebound_scenario::scenario::programs::requests::RequestStage;
 use rebound_scenario::scenario::{Trigger, TriggerMessage};
 use rebound_server::valkey::{
-    Addr, Command, CommandKind, ConnSlot, Effect, ErrorKind, EventLoopTurn, FailoverState, Input,
-    Message, NodeId, PrimaryLinkId, Reply, Request, RequestTag, Server, ServerEvent,
-    ServerStartMode, codec,
+    Addr, Command, CommandKind, ConnSlot, Effect, ErrorKind, EventLoopTurn, FailoverState,
+    GateVerdict, Input, Message, NodeId, PrimaryLinkId, Reply, Request, RequestTag, Server,
+    ServerEvent, ServerStartMode, codec,
 };
 
 /// Returns the tag of the operator's command at this index.
@@ -273,9 +273,13 @@ impl ActiveRun<'_> {
                 if remaining.len() > 3 * EFFECTS_AHEAD {
                     model.prefetch_replies(remaining, net, &sched.chooser);
                 }
-            } else if let Effect::Note(event @ ServerEvent::Gate { .. }) = *effect {
-                // The compiler knows the variant of a copy, and drops the code for all others.
+            } else if let Effect::Note(event @ ServerEvent::Gate { verdict, .. }) = *effect
+                && matches!(verdict, GateVerdict::Passed)
+            {
+                // The compiler knows the variant and verdict of this copy, and drops other code.
                 recorder.record_node(&mut self.sink, sched.now(), id, &event);
+            } else if let Effect::Note(event @ ServerEvent::Gate { .. }) = effect {
+                recorder.record_node(&mut self.sink, sched.now(), id, event);
             } else {
                 return Some(node_effects.len() - remaining.len());
             }

@@ -48,37 +48,50 @@ pub(super) enum BlockingOperation {
 
 /// An accepted connection.
 #[derive(Clone, Debug, Default, Hash)]
+#[repr(C)] // What each request needs comes first, up to the tag of `blocked`.
 pub(super) struct ServerClient {
+    /// `lastinteraction`, or `None` until there is traffic or `clientsCron` visits the connection.
+    pub(super) last_interaction: Option<Time>,
+    /// The replication offset after the connection's last write (`woff`).
+    pub(super) write_offset: u64,
     /// The host of the client, even if another node forwards its commands.
     pub(super) peer: Option<HostId>,
+    pub(super) subscriptions: u32,
     /// The client has sent `CLIENT CAPA redirect`.
     pub(super) capa: bool,
     /// The client has sent `READONLY`.
     pub(super) readonly: bool,
+    pub(super) in_multi: bool,
+    pub(super) closing: bool,
+    /// Requests pipelined behind the blocked one.
+    pub(super) input: VecDeque<Request>,
+    pub(super) blocked: BlockingOperation,
+    /// The client's position in the wait queue that `blocked` implies.
+    pub(super) ticket: WaitQueueTicket,
+    pub(super) queue: Vec<(RequestTag, Command)>,
+    pub(super) output: OutputBufferUsage,
+    /// The end of a limited hold of the stated rule, until the client has no command left.
+    pub(super) held_until: Option<Time>,
+    /// The blocked module command, which is called again when a key is ready.
+    pub(super) blocked_call: Option<ExternalRequestId>,
+    /// The connection on which the node forwards the client's commands.
+    pub(super) forward_link: Option<PrimaryLinkId>,
+    /// The address that a replica announces.
+    pub(super) announced_addr: Option<Addr>,
+    /// The number of nodes that have forwarded the connection's current command.
+    pub(super) forwarded_hops: u16,
     /// The client has sent `ASKING` for the next command.
     pub(super) asking: bool,
     /// The latest command was admitted to a slot that is being imported.
     pub(super) uses_imported_slot: bool,
-    pub(super) in_multi: bool,
     /// A command could not be queued, so EXEC aborts.
     pub(super) dirty_exec: bool,
-    pub(super) queue: Vec<(RequestTag, Command)>,
-    pub(super) blocked: BlockingOperation,
-    /// The blocked module command, which is called again when a key is ready.
-    pub(super) blocked_call: Option<ExternalRequestId>,
     /// The client has sent `HELLO 3`.
     pub(super) resp3: bool,
-    /// The client's position in the wait queue that `blocked` implies.
-    pub(super) ticket: WaitQueueTicket,
-    /// Requests pipelined behind the blocked one.
-    pub(super) input: VecDeque<Request>,
-    pub(super) subscriptions: u32,
     /// The client watches at least one key.
     pub(super) watches: bool,
     /// A watched key has changed (`CLIENT_DIRTY_CAS`).
     pub(super) dirty_cas: bool,
-    /// `lastinteraction`, or `None` until there is traffic or `clientsCron` visits the connection.
-    pub(super) last_interaction: Option<Time>,
     /// The client has sent `AUTH`.
     pub(super) authenticated: bool,
     /// The client has sent `REPLCONF capa dual-channel`.
@@ -91,20 +104,8 @@ pub(super) struct ServerClient {
     pub(super) is_setslot_replicated: bool,
     /// The client is a replica.
     pub(super) replica: bool,
-    /// The address that a replica announces.
-    pub(super) announced_addr: Option<Addr>,
-    /// The replication offset after the connection's last write (`woff`).
-    pub(super) write_offset: u64,
-    pub(super) output: OutputBufferUsage,
-    pub(super) closing: bool,
     /// The client's last reply is an `-UNBLOCKED` of this turn, after which the connection closes.
     pub(super) has_unsent_unblock: bool,
-    /// The end of a limited hold of the stated rule, until the client has no command left.
-    pub(super) held_until: Option<Time>,
-    /// The connection on which the node forwards the client's commands.
-    pub(super) forward_link: Option<PrimaryLinkId>,
-    /// The number of nodes that have forwarded the connection's current command.
-    pub(super) forwarded_hops: u16,
 }
 
 impl ServerClient {

@@ -15,26 +15,20 @@ use crate::valkey::{
 use rebound_engine::Duration;
 
 impl Server {
-    /// Executes a command and replies.
+    /// Executes a command, replies, and serves the blocked clients whose keys it has made ready.
     #[inline(always)]
     #[expect(clippy::too_many_lines, reason = "one arm for each command")]
     pub(super) fn execute(
         &mut self,
         slot: ConnSlot,
         tag: RequestTag,
-        command: Command,
+        command: &Command,
         turn: &mut EventLoopTurn<'_>,
     ) {
-        let reply = match command {
+        let reply = match *command {
             // The two most frequent commands bypass `call`, and so are compiled for their case.
-            Command::Get(key) => {
-                let reply = self.get(key, turn);
-                return self.finish_command(slot, tag, reply, turn);
-            }
-            Command::Set(key, write) => {
-                let reply = self.write(slot, ReplOp::Set(key, write), turn);
-                return self.finish_command(slot, tag, reply, turn);
-            }
+            Command::Get(key) => Some(self.get(key, turn)),
+            Command::Set(key, write) => Some(self.write(slot, ReplOp::Set(key, write), turn)),
             Command::Exec => self.exec(slot, tag, turn),
             Command::BlPop {
                 key,
@@ -47,7 +41,7 @@ impl Server {
                 StoredValue::List(_)
                 | StoredValue::Text(_)
                 | StoredValue::Number(_)
-                | StoredValue::Stream(_) => Some(self.call(slot, command, turn)),
+                | StoredValue::Stream(_) => Some(self.call(slot, *command, turn)),
             },
             // `xreadCommand` (8.0.1, t_stream.c) checks the key's type before it blocks.
             Command::XReadBlock { key, timeout_ms } => match self.read(key, turn) {
@@ -56,7 +50,7 @@ impl Server {
                     return self.block_client(slot, BlockingOperation::Stream { tag, key, until });
                 }
                 StoredValue::List(_) | StoredValue::Text(_) | StoredValue::Number(_) => {
-                    Some(self.call(slot, command, turn))
+                    Some(self.call(slot, *command, turn))
                 }
             },
             // There is no reply if the process panics.
@@ -146,22 +140,10 @@ impl Server {
             | Command::ClientCapaUnknown
             | Command::ClientCapaBare
             | Command::Auth
-            | Command::ReplConfCapaDualChannel => Some(self.call(slot, command, turn)),
+            | Command::ReplConfCapaDualChannel => Some(self.call(slot, *command, turn)),
         };
 
         let Some(reply) = reply else { return };
-        self.finish_command(slot, tag, reply, turn);
-    }
-
-    /// Replies to a command, and serves the blocked clients whose keys it has made ready.
-    #[inline(always)]
-    fn finish_command(
-        &mut self,
-        slot: ConnSlot,
-        tag: RequestTag,
-        reply: Reply,
-        turn: &mut EventLoopTurn<'_>,
-    ) {
         self.reply(slot, tag, reply, turn);
         if !self.ready_keys.is_empty() {
             self.handle_clients_blocked_on_keys(turn);

@@ -54,7 +54,7 @@ impl Server {
     /// `expireIfNeeded` (8.0.1, db.c): a primary deletes an expired key on access and propagates
     /// the deletion. Every pause suspends this (`PAUSE_ACTION_EXPIRE`). A replica waits for its
     /// primary's deletion.
-    #[inline]
+    #[inline(always)]
     pub(super) fn expire_if_needed(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) {
         if self.data.is_expired(key, to_expiry_millis(turn.now)) {
             self.expire(key);

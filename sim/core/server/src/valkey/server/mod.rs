@@ -79,9 +79,6 @@ use crate::valkey::{
 use rebound_engine::{Duration, Time, memory, prefetch};
 use rebound_net::HostId;
 
-/// The prefetch distance for connection state in a long turn, in requests.
-const REQUESTS_AHEAD: usize = 8;
-
 /// The peer of the connections that the operator opens on the server's own host.
 const OPERATOR_HOST: HostId = HostId(u32::MAX);
 
@@ -265,6 +262,9 @@ impl Server {
     /// Queues an input for the next turn.
     #[inline(always)]
     pub fn deliver(&mut self, input: Input) {
+        if let Input::Request(slot, _) = input {
+            self.prefetch(slot);
+        }
         self.inbox.push(input);
     }
 
@@ -297,7 +297,9 @@ impl Server {
     /// Prefetches a connection's state into the CPU cache.
     #[inline]
     pub fn prefetch(&self, slot: ConnSlot) {
-        prefetch::element(&self.clients, slot.0 as usize);
+        if let Some(client) = self.clients.get(slot.0 as usize) {
+            prefetch::beginning(client, std::mem::offset_of!(ServerClient, blocked) + 1);
+        }
     }
 
     /// Returns whether any input is queued, other than that which waits for the end of a `MIGRATE`.
@@ -385,9 +387,6 @@ impl Server {
         self.commands_this_turn = 0;
         for index in 0..self.inbox.len() {
             if let Input::Request(slot, request) = self.inbox[index] {
-                if let Some(Input::Request(later, _)) = self.inbox.get(index + REQUESTS_AHEAD) {
-                    self.prefetch(*later);
-                }
                 self.read_request(slot, request, turn);
                 if self.migrate.holds_input {
                     return self.suspend_turn(index + 1, turn);

@@ -284,7 +284,7 @@ impl Server {
         match self.with_module(slot, true, turn, |module, node| module.call(call, node)) {
             ExternalCommandOutcome::Reply(reply) => return Some(reply),
             ExternalCommandOutcome::Execute(command) => {
-                self.execute(slot, tag, command, turn);
+                self.execute(slot, tag, &command, turn);
                 if self.migrate.is_blocking() {
                     self.clients[slot.0 as usize].blocked_call = Some(call);
                 }

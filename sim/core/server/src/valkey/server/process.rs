@@ -71,20 +71,38 @@ impl Server {
         request: Request,
         turn: &mut EventLoopTurn<'_>,
     ) {
+        // A constant kind lets the compiler drop the other commands' code for the most frequent two.
+        if let Command::Get(_) = request.command {
+            self.process_inline(slot, &request, CommandKind::Get, turn);
+        } else if let Command::Set(..) = request.command {
+            self.process_inline(slot, &request, CommandKind::Set, turn);
+        } else {
+            self.process_inline(slot, &request, request.command.kind(), turn);
+        }
+    }
+
+    /// The body of `process_command`, which inlining specializes for `kind`.
+    #[inline(always)]
+    fn process_inline(
+        &mut self,
+        slot: ConnSlot,
+        request: &Request,
+        kind: CommandKind,
+        turn: &mut EventLoopTurn<'_>,
+    ) {
         self.commands_this_turn += 1;
         if let Command::Module(_, call) = request.command
-            && self.reject_module_command(slot, request, call, turn)
+            && self.reject_module_command(slot, *request, call, turn)
         {
             return;
         }
 
-        let kind = request.command.kind();
         let flags = self.effective_flags(slot, kind, turn);
         // A gate is one check of `processCommand`. The order of the gates matters only if some of
         // them do not simply pass the command, which is rare.
         let verdict = match self.active_gates(slot, kind, flags, turn) {
             0 => Some(GateVerdict::Passed),
-            active => self.verdict(active, slot, &request, kind, flags, turn),
+            active => self.verdict(active, slot, request, kind, flags, turn),
         };
         let Some(verdict) = verdict else { return };
         self.trace_gate(slot, request.tag, kind, verdict, turn);
@@ -92,9 +110,9 @@ impl Server {
         match verdict {
             GateVerdict::Passed => {
                 if self.clients[slot.0 as usize].in_multi && is_queued_in_transaction(kind) {
-                    self.queue_command(slot, request, turn);
+                    self.queue_command(slot, *request, turn);
                 } else {
-                    self.execute(slot, request.tag, request.command, turn);
+                    self.execute(slot, request.tag, &request.command, turn);
                 }
             }
             GateVerdict::Redirected(_, to) => {
@@ -109,14 +127,14 @@ impl Server {
             GateVerdict::Postponed(_) => {
                 // `blockPostponeClient` (8.0.1, blocked.c:613): at the end of the list.
                 let client = &mut self.clients[slot.0 as usize];
-                client.blocked = BlockingOperation::Postponed(request);
+                client.blocked = BlockingOperation::Postponed(*request);
                 client.ticket = self.postponed.push(slot);
             }
             GateVerdict::Rejected(_, error) => {
                 let error = self.reject(slot, kind, error);
                 self.reply(slot, request.tag, Reply::Error(error), turn);
             }
-            GateVerdict::Forwarded { to, hops } => self.forward(slot, request, to, hops, turn),
+            GateVerdict::Forwarded { to, hops } => self.forward(slot, *request, to, hops, turn),
         }
 
         if self.cluster.is_some() {
@@ -470,7 +488,7 @@ impl Server {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn trace_gate(
         &self,
         slot: ConnSlot,
