@@ -162,7 +162,7 @@ impl Client {
             let generated = generate(spec, self.id, ctx);
             let step = self.issue_fast(spec, ctx, &generated);
             if step.is_none() {
-                self.issue_on_general_path(spec, ctx, generated);
+                self.issue_on_general_path(spec, ctx, move |_| generated);
             }
             return step;
         }
@@ -243,17 +243,18 @@ impl Client {
         })
     }
 
-    /// Issues a generated command that the fast path cannot handle.
+    /// Issues a generated command that the fast path cannot handle. It comes as a copy in a closure,
+    /// so that the fast path can keep the original in registers.
     #[cold]
     fn issue_on_general_path(
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
-        generated: GeneratedCommand,
+        generated: impl Fn(&mut Context<'_>) -> GeneratedCommand,
     ) {
         self.leave_fast_path(spec);
         self.worker_timers.clear();
-        self.issue_from(spec, ctx, WORKER, ctx.now, |_| generated);
+        self.issue_from(spec, ctx, WORKER, ctx.now, generated);
         self.finish_input(spec, ctx);
     }
 
@@ -274,14 +275,14 @@ impl Client {
         let is_awaited = slot == conn.slot && tag.part_of() == Some(number);
         if !is_awaited
             || now >= fast_path.next_other_timer()
-            || !matches!(classify_reply(*reply), LastReplyKind::Served)
+            || !matches!(classify_reply(reply), LastReplyKind::Served)
             || generated.think == Duration::ZERO
         {
             return None;
         }
 
         let command = InFlightCommand {
-            saw: read_result(*reply),
+            saw: read_result(reply),
             ..fast_path.in_flight_command(number, generated, conn.node)
         };
         fast_path.issue_at = now + generated.think;

@@ -65,6 +65,7 @@ impl GeneratedCommand {
 
     /// Returns a subscription to `channel`. In a cluster it goes to the owner of the channel's slot,
     /// so that a client has each channel at one node.
+    #[inline(always)]
     pub(super) fn subscribe(spec: &ClientSpec, channel: u32, think: Duration) -> GeneratedCommand {
         let command = Command::Subscribe(channel);
         let name = shard_channel_key(channel).unwrap_or(channel);

@@ -43,8 +43,8 @@ pub(super) struct PendingRedirectSwitch {
 }
 
 #[inline(always)]
-pub(super) fn classify_reply(reply: Reply) -> LastReplyKind {
-    match reply {
+pub(super) fn classify_reply(reply: &Reply) -> LastReplyKind {
+    match *reply {
         Reply::Error(kind) => LastReplyKind::Failed(kind),
         Reply::Redirect(redirect) => LastReplyKind::Redirected(redirect),
         Reply::Ok
@@ -74,8 +74,8 @@ pub(super) fn classify_reply(reply: Reply) -> LastReplyKind {
 
 /// Extracts the data from a reply.
 #[inline]
-pub(super) fn read_result(reply: Reply) -> ReadResult {
-    match reply {
+pub(super) fn read_result(reply: &Reply) -> ReadResult {
+    match *reply {
         Reply::Nil => ReadResult::Value(StoredValue::Absent),
         Reply::Int(number) => ReadResult::Value(StoredValue::Number(number)),
         Reply::Value(write) => ReadResult::Value(StoredValue::Text(write)),
@@ -177,9 +177,9 @@ impl Client {
         let handles_each_reply = entry.each;
         let alone = entry.expected == 1;
         let answered = &mut self.in_flight[member as usize];
-        answered.answer = classify_reply(reply);
+        answered.answer = classify_reply(&reply);
         answered.from = source.node;
-        answered.saw = read_result(reply);
+        answered.saw = read_result(&reply);
 
         if complete {
             self.release_connection(spec, ctx, batch);
@@ -325,7 +325,7 @@ impl Client {
         complete: bool,
         reply: Reply,
     ) {
-        let answer = classify_reply(reply);
+        let answer = classify_reply(&reply);
         let entry = self.batches.batch_mut(batch);
         let slot = entry.slot;
         let member = entry.members[0];

@@ -169,6 +169,7 @@ pub struct Policy {
 impl Policy {
     /// Returns the reply timeout. Without a limit it is the maximum duration, so that the deadline
     /// saturates to [`Time::NEVER`].
+    #[inline]
     pub(crate) fn reply_timeout(&self) -> Duration {
         self.command_timeout
             .or_else(|| self.socket_timeout())
