@@ -35,7 +35,7 @@ const BURST: usize = 6;
 pub(crate) const AHEAD: usize = 12;
 
 /// The memory of an event is likely to stay in the cache for this many pushes after its own.
-const CACHED_PUSHES: u32 = 2_048;
+pub(crate) const CACHED_PUSHES: u32 = 2_048;
 
 /// A pending event.
 #[derive(Copy, Clone)]

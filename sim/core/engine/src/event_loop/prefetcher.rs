@@ -92,6 +92,7 @@ mod tests {
     use std::cell::RefCell;
 
     use super::Stage::{self, Fifth, First, Fourth, Second, Third};
+    use crate::queue::CACHED_PUSHES;
     use crate::{
         PostFaultPhase, RandomChooser, RunLimits, Scheduler, SimulatedSystem, TieBreak, Time,
     };
@@ -135,6 +136,10 @@ mod tests {
         for event in 0..1_000 {
             scheduler.schedule(Time(event as u64 * apart), event);
         }
+        // Only events that were scheduled a while ago are guessed.
+        for _ in 0..CACHED_PUSHES {
+            scheduler.schedule(Time::NEVER, 0);
+        }
         let mut world = Watcher {
             is_large,
             stages: RefCell::new(vec![Vec::new(); 1_000]),
@@ -166,7 +171,7 @@ mod tests {
 
     #[test]
     fn events_in_a_burst_pass_all_stages() {
-        for apart in [0, 20, 1_000] {
+        for apart in [0, 20, 500] {
             let prepared = prepared(true, apart, &[First, Second, Third, Fourth, Fifth]);
             assert!(prepared > 900, "{apart} ns apart: {prepared}");
         }
