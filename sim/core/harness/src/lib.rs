@@ -48,6 +48,7 @@ struct HarnessNode {
 }
 
 /// A set of model servers, with their links and clients, that the caller steps by hand.
+#[derive(Default)]
 pub struct Harness {
     /// The current virtual time.
     pub now: Time,
@@ -85,6 +86,7 @@ pub struct Harness {
 }
 
 /// A linear congruential generator, so that every test sees the same random choices.
+#[derive(Default)]
 struct FixedSeedRng(u64);
 
 impl RandomSource for FixedSeedRng {
@@ -156,26 +158,10 @@ impl Harness {
         });
 
         Harness {
-            now: Time::ZERO,
             nodes: nodes.collect(),
-            links: Vec::new(),
-            connections: Vec::new(),
-            by_slot: BTreeMap::new(),
-            readable: Vec::new(),
             addresses,
-            payloads: MessagePayloadStore::default(),
-            topologies: ClusterSlotsReplies::default(),
             random: FixedSeedRng(1),
-            bus: bus::HarnessClusterBus::default(),
-            held_directions: Vec::new(),
-            delays: BTreeMap::new(),
-            refusing_nodes: Vec::new(),
-            resetting_nodes: Vec::new(),
-            early: Vec::new(),
-            writes: 0,
-            handshake: Vec::new(),
-            wire: Vec::new(),
-            events: Vec::new(),
+            ..Harness::default()
         }
     }
 

@@ -1,13 +1,12 @@
 //! The values of `--accept`.
 
-use std::fmt;
-
+use derive_more::Display;
 use rebound_import::defect::DefectKind;
 use rebound_trial::catalogue::TrialCommand;
 use rebound_trial::judge::AcceptedFailure;
 
 /// A failure of a drill, or a defect of the files, despite which the command passes.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Display)]
 pub enum Acceptance {
     Failure(AcceptedFailure),
     Defect(DefectKind),
@@ -20,15 +19,6 @@ impl Acceptance {
         match text.parse() {
             Ok(defect) => Ok(Acceptance::Defect(defect)),
             Err(_) => AcceptedFailure::parse(text, TrialCommand::Drill).map(Acceptance::Failure),
-        }
-    }
-}
-
-impl fmt::Display for Acceptance {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Acceptance::Failure(failure) => failure.fmt(f),
-            Acceptance::Defect(defect) => defect.fmt(f),
         }
     }
 }

@@ -1,22 +1,16 @@
 //! A limit that a drill exceeds.
 
-use std::fmt;
-
+use derive_more::Display;
 use rebound_trial::limits::LimitKind;
 use serde::{Deserialize, Serialize};
 
 /// A limit and its value. It is displayed and stored as an option, such as `--max-outage 5s`.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, Display)]
 #[serde(into = "String", try_from = "String")]
+#[display("{} {value}", kind.option())]
 pub struct ExceededLimit {
     pub kind: LimitKind,
     pub value: String,
-}
-
-impl fmt::Display for ExceededLimit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.kind.option(), self.value)
-    }
 }
 
 impl From<ExceededLimit> for String {

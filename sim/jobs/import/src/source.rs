@@ -1,12 +1,12 @@
 //! The text of the input files, as lines that know their place.
 
 use std::cell::Cell;
-use std::fmt;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use derive_more::Display;
 use itertools::Itertools;
 use rebound_sim::scenario::is_node_name;
 use rebound_stored::decode;
@@ -16,7 +16,8 @@ use wildmatch::WildMatchPattern;
 pub(crate) const MAX_BYTES: usize = 4 << 20;
 
 /// A line's file and number from 1. It displays as `FILE:LINE`.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, Display)]
+#[display("{file}:{line}")]
 pub struct InputPlace {
     pub file: Arc<str>,
     pub line: usize,
@@ -36,12 +37,6 @@ impl InputPlace {
     /// Returns the lines of a generated text, all at this place.
     pub(crate) fn with_lines(&self, text: &str) -> Vec<InputLine> {
         text.lines().map(|line| self.with_text(line)).collect()
-    }
-}
-
-impl fmt::Display for InputPlace {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", self.file, self.line)
     }
 }
 

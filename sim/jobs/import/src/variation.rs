@@ -1,7 +1,6 @@
 //! Changes to a drill's deployment: the extremes of an assumption, and remedies.
 
-use std::fmt;
-
+use derive_more::Display;
 use itertools::Itertools;
 use rebound_engine::Duration;
 use serde::Serialize;
@@ -81,19 +80,28 @@ impl AssumedSubject {
 }
 
 /// A change to the options. It displays as a phrase that follows "with".
-#[derive(Clone)]
+#[derive(Clone, Display)]
 pub enum Variation {
     /// Values of `--set`, which spaces separate.
+    #[display("--set {}", _0.split(' ').join(" --set "))]
     Set(String),
+    #[display("--replicas {_0}")]
     Replicas(u8),
     /// A stopped server's name does not resolve, and its lookup takes this many seconds.
+    #[display("a failed lookup that takes {_0}s")]
     FailedLookup(u64),
+    #[display("--from {_0}")]
     Version(&'static str),
+    #[display("--client {_0}")]
     Library(&'static str),
+    #[display("--placement {_0}")]
     Placement(HostPlacement),
     Pace(RolloutPace),
+    #[display("--mode {_0}")]
     Mode(DeploymentMode),
+    #[display("--position {_0}")]
     Position(usize),
+    #[display("--roles argument")]
     RoleArguments,
 }
 
@@ -120,23 +128,6 @@ impl Variation {
             Variation::Mode(mode) => options.mode = Some(*mode),
             Variation::Position(index) => options.position = *index,
             Variation::RoleArguments => options.roles = Some(SettingSource::Argument),
-        }
-    }
-}
-
-impl fmt::Display for Variation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Variation::Set(texts) => write!(f, "--set {}", texts.split(' ').join(" --set ")),
-            Variation::Replicas(count) => write!(f, "--replicas {count}"),
-            Variation::FailedLookup(seconds) => write!(f, "a failed lookup that takes {seconds}s"),
-            Variation::Version(version) => write!(f, "--from {version}"),
-            Variation::Library(name) => write!(f, "--client {name}"),
-            Variation::Placement(placement) => write!(f, "--placement {placement}"),
-            Variation::Pace(pace) => pace.fmt(f),
-            Variation::Mode(mode) => write!(f, "--mode {mode}"),
-            Variation::Position(index) => write!(f, "--position {index}"),
-            Variation::RoleArguments => f.write_str("--roles argument"),
         }
     }
 }

@@ -1,16 +1,17 @@
 //! Seed ranges and their `A..B` syntax.
 
-use std::fmt;
 use std::ops::Range;
 use std::str::FromStr;
 
+use derive_more::Display;
 use rebound_sim::results::SweepSeedCoverage;
 use rebound_sim::scenario::quoted;
 use serde::{Deserialize, Serialize};
 
 /// Seeds `A..B`, from A up to but not including B.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Display)]
 #[serde(try_from = "String", into = "String")]
+#[display("{}..{}", _0.start, _0.end)]
 pub struct Seeds(pub Range<u64>);
 
 impl Seeds {
@@ -62,12 +63,6 @@ impl FromStr for Seeds {
             ));
         }
         Ok(Seeds(from..to))
-    }
-}
-
-impl fmt::Display for Seeds {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}..{}", self.0.start, self.0.end)
     }
 }
 

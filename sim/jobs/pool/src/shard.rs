@@ -1,14 +1,15 @@
 //! Sharding of a seed range across machines or processes.
 
-use std::fmt;
 use std::str::FromStr;
 
+use derive_more::Display;
 use rebound_sim::scenario::quoted;
 
 use crate::seeds::Seeds;
 
 /// Shard `K/N`: the `K`th of `N` nearly equal parts, counted from 1.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Display)]
+#[display("{number}/{shard_count}")]
 pub struct Shard {
     number: u64,
     shard_count: u64,
@@ -66,12 +67,6 @@ impl FromStr for Shard {
                 quoted(text)
             )),
         }
-    }
-}
-
-impl fmt::Display for Shard {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.number, self.shard_count)
     }
 }
 

@@ -1,9 +1,10 @@
 //! The versions of client libraries.
 
-use std::fmt;
+use derive_more::Display;
 
 /// The major, minor and patch numbers of a library's release.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Display)]
+#[display("{}.{}.{}", _0[0], _0[1], _0[2])]
 pub struct LibraryVersion(pub(crate) [u32; 3]);
 
 impl LibraryVersion {
@@ -18,12 +19,5 @@ impl LibraryVersion {
         let minor = numbers.next()??;
         let patch = numbers.next().flatten().unwrap_or(0);
         Some(LibraryVersion([major, minor, patch]))
-    }
-}
-
-impl fmt::Display for LibraryVersion {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [major, minor, patch] = self.0;
-        write!(f, "{major}.{minor}.{patch}")
     }
 }

@@ -1,7 +1,6 @@
 //! The figures of a trial.
 
-use std::fmt;
-
+use derive_more::Display;
 use rebound_diagnosis::words::short_span;
 use rebound_scenario::results::{Harm, RunHarm, larger_count};
 use schemars::JsonSchema;
@@ -9,18 +8,23 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use serde_json::Value;
 
 /// The longest time without service.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Display)]
 #[serde(rename_all = "kebab-case")]
 pub enum OutageLength {
     /// It ended by itself after this many nanoseconds.
+    #[display("{}", short_span(*_0))]
     Ns(u64),
     /// It lasted this many nanoseconds, but the trial does not show its whole length.
+    #[display("at least {}", short_span(*_0))]
     AtLeastNs(u64),
     /// It ended only because the trial ended a partition or a freeze.
+    #[display("until the fault ends")]
     UntilHealed,
     /// It ended only because the trial restarted a process or a host.
+    #[display("until the fault ends")]
     UntilRestarted,
     /// It lasted until the end of the run.
+    #[display("to the end")]
     NeverEnds,
 }
 
@@ -72,18 +76,6 @@ impl OutageLength {
 
     pub fn ends_with_fault(self) -> bool {
         matches!(self, Self::UntilHealed | Self::UntilRestarted)
-    }
-}
-
-/// Formats it as the words that follow "The outage lasted".
-impl fmt::Display for OutageLength {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            Self::Ns(nanos) => f.write_str(&short_span(nanos)),
-            Self::AtLeastNs(nanos) => write!(f, "at least {}", short_span(nanos)),
-            Self::UntilHealed | Self::UntilRestarted => f.write_str("until the fault ends"),
-            Self::NeverEnds => f.write_str("to the end"),
-        }
     }
 }
 

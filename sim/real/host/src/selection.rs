@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use derive_more::Display;
 use rebound_engine::Time;
 use rebound_sim::scenario::shell_word;
 use xxhash_rust::xxh3::xxh3_64;
@@ -62,11 +63,13 @@ impl ServerBinarySelection {
 }
 
 /// The occasion on which a [`NodeScript`] runs.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Display)]
 pub enum NodeScriptKind {
     /// Each start of a node. The script executes the server.
+    #[display("start script")]
     Start,
     /// Each `terminate` of a node, before the server gets `SIGTERM`.
+    #[display("pre-stop script")]
     PreStop,
 }
 
@@ -77,15 +80,6 @@ impl NodeScriptKind {
             NodeScriptKind::Start => "start-script",
             NodeScriptKind::PreStop => "pre-stop-script",
         }
-    }
-}
-
-impl fmt::Display for NodeScriptKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            NodeScriptKind::Start => "start script",
-            NodeScriptKind::PreStop => "pre-stop script",
-        })
     }
 }
 

@@ -158,7 +158,7 @@ pub struct RawClientReplyOrPush {
 }
 
 /// A probe: a recorded connection whose client follows no redirects.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecordedRawClient {
     /// The client's name.
     pub who: String,
@@ -362,13 +362,7 @@ impl RecordedRawClient {
             who: who.to_owned(),
             node,
             opened_at,
-            requests: Vec::new(),
-            received: Vec::new(),
-            closed: None,
-            left: None,
-            skipped: Vec::new(),
-            cut_short: None,
-            duplicated_messages: 0,
+            ..RecordedRawClient::default()
         }
     }
 

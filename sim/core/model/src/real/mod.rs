@@ -18,10 +18,10 @@ pub use rebound_scenario::results::RealServersReport;
 pub use rebound_server::valkey::ServerBuild;
 
 use std::any::Any;
-use std::fmt;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 
+use derive_more::{Display, From};
 use rebound_server::valkey::{Behaviour, OpaqueServerBinaries, binaries_missing};
 
 use rebound_engine::{Duration, RandomChooser, Time};
@@ -184,14 +184,8 @@ pub trait RealServerProcesses: Send {
 }
 
 /// A socket of a real process. The network keeps it as the cookie of a connection's end.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, From)]
 pub struct SocketId(pub u32);
-
-impl From<u32> for SocketId {
-    fn from(cookie: u32) -> SocketId {
-        SocketId(cookie)
-    }
-}
 
 /// The simulation state that real servers use to handle an input or take a turn.
 pub struct Context<'a> {
@@ -346,7 +340,7 @@ pub struct FinalNodeState {
 ///
 /// [`ScenarioRunner::try_run`](crate::ScenarioRunner::try_run) returns it. The runner's methods that
 /// cannot return an error unwind with this value as the payload.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Display)]
 pub struct ServerError(String);
 
 impl ServerError {
@@ -359,12 +353,6 @@ impl ServerError {
     /// fix, and whoever catches it reports it.
     pub fn unwind<T>(self) -> T {
         resume_unwind(Box::new(self))
-    }
-}
-
-impl fmt::Display for ServerError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
     }
 }
 

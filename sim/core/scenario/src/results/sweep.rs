@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use derive_more::Display;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -158,8 +159,9 @@ impl SweepReport {
 }
 
 /// The seeds of a sweep.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Display)]
 #[serde(deny_unknown_fields)]
+#[display("{from}..{to}")]
 pub struct SweepSeedCoverage {
     /// The first, as a decimal string.
     pub from: String,
@@ -167,12 +169,6 @@ pub struct SweepSeedCoverage {
     pub to: String,
     /// The number of seeds that were run.
     pub done: u64,
-}
-
-impl std::fmt::Display for SweepSeedCoverage {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}..{}", self.from, self.to)
-    }
 }
 
 /// Runs by verdict.

@@ -1,9 +1,9 @@
 //! Overrides of single settings of a scenario, as `--set` gives them.
 
-use std::fmt;
 use std::str::FromStr;
 use std::sync::{Arc, LazyLock};
 
+use derive_more::Display;
 use rebound_stored::migrations::scenario::current_name;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -51,7 +51,8 @@ const SENTINEL_SUBCOMMANDS: [&str; 3] =
 /// assert_eq!(changed.nodes[0].config.repl_backlog_size, 64 << 20);
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Display)]
+#[display("{}={value}", self.name())]
 pub struct ScenarioOverride {
     target: Option<String>,
     key: String,
@@ -117,12 +118,6 @@ impl FromStr for ScenarioOverride {
         };
         change.conceal_passwords()?;
         Ok(change)
-    }
-}
-
-impl fmt::Display for ScenarioOverride {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}={}", self.name(), self.value)
     }
 }
 

@@ -1,8 +1,8 @@
 //! The rates of a scenario, such as `"2%"`.
 
 use std::borrow::Cow;
-use std::fmt;
 
+use derive_more::Display;
 use rebound_engine::Probability;
 use rebound_server::text::quoted;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -12,8 +12,9 @@ use serde_json::Value;
 const PPM_PER_PERCENT: f64 = 10_000.0;
 
 /// A rate from 0% to `MAX`%, in steps of one part per million.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize, Display)]
 #[serde(try_from = "Value")]
+#[display("{}%", f64::from(*ppm) / PPM_PER_PERCENT)]
 pub struct Percentage<const MAX: u8> {
     ppm: u32,
 }
@@ -60,12 +61,6 @@ impl<const MAX: u8> TryFrom<Value> for Percentage<MAX> {
                 let found = quoted(&text);
                 format!("found {found}, expected a percentage from 0% to {MAX}%, such as 2%")
             })
-    }
-}
-
-impl<const MAX: u8> fmt::Display for Percentage<MAX> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}%", f64::from(self.ppm) / PPM_PER_PERCENT)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::identity::SentinelInstancePlan;
 use super::{Action, ExercisePlan, Plan, ServerExpectation, TimelineStep, Trigger};
+use derive_more::Display;
 use rebound_engine::Duration;
 use rebound_server::sentinel::{InstanceId, SentinelId};
 use rebound_server::valkey::NodeId;
@@ -184,26 +185,17 @@ impl DiskFault {
 }
 
 /// An event that a step can wait for only on a real server.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Display)]
 pub enum RealServerTrigger {
     /// It has logged a line that contains this text.
+    #[display("logged {}", super::quoted(_0))]
     Logs(String),
     /// It is about to write a file whose name contains this text.
+    #[display("wrote {}", super::quoted(_0))]
     Writes(String),
     /// It has written such a file.
+    #[display("wrote {}", super::quoted(_0))]
     Wrote(String),
-}
-
-/// Formats the condition in the past tense, such as `logged "Ready"`.
-impl std::fmt::Display for RealServerTrigger {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            RealServerTrigger::Logs(text) => write!(f, "logged {}", super::quoted(text)),
-            RealServerTrigger::Writes(file) | RealServerTrigger::Wrote(file) => {
-                write!(f, "wrote {}", super::quoted(file))
-            }
-        }
-    }
 }
 
 impl Plan {

@@ -2,9 +2,9 @@
 //!
 //! An analysis that says "without X" has executed this override, so its reader can do the same.
 
-use std::fmt;
 use std::str::FromStr;
 
+use derive_more::Display;
 use rebound_engine::{ChoiceOverride, RandomChoiceName, RunLimits, Time};
 use rebound_server::text::quoted;
 use serde_json::{Map, Value, json};
@@ -19,17 +19,21 @@ use super::programs::journal::DelaySelection;
 const LOSS_TOPICS: [&str; 2] = ["forward-losses", "backward-losses"];
 
 /// A part of a run that can be left out.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Display)]
 pub enum Removal {
     /// The action of the timeline step with this index.
+    #[display("timeline.{_0}")]
     Step(usize),
     /// A random choice, which takes its default.
     Choice(RandomChoiceName),
     /// Every random loss of a packet, whichever path or fault has it.
+    #[display("loss")]
     Loss,
     /// The delays that the seed gives to the threads of programs.
+    #[display("delays")]
     Delays,
     /// The versions that single nodes and restarts name.
+    #[display("own-versions")]
     OwnVersions,
 }
 
@@ -55,18 +59,6 @@ impl FromStr for Removal {
                     quoted(text)
                 )
             }),
-        }
-    }
-}
-
-impl fmt::Display for Removal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Removal::Step(index) => write!(f, "timeline.{index}"),
-            Removal::Choice(name) => write!(f, "{name}"),
-            Removal::Loss => f.write_str("loss"),
-            Removal::Delays => f.write_str("delays"),
-            Removal::OwnVersions => f.write_str("own-versions"),
         }
     }
 }

@@ -1,13 +1,8 @@
 //! Names in sentences.
 
-use std::fmt;
+use derive_more::Display;
 
 /// A name in a sentence. It displays in backticks, so that `a` and `new` do not read as words.
-#[derive(Copy, Clone, Debug)]
+#[derive(Copy, Clone, Debug, Display)]
+#[display("`{_0}`")]
 pub struct QuotedName<'a>(pub &'a str);
-
-impl fmt::Display for QuotedName<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "`{}`", self.0)
-    }
-}

@@ -1,5 +1,6 @@
 //! The epoch that a proposed fix adds to redirects: a count of the primary changes a node knows of.
 
+use derive_more::Display;
 use rebound_engine::{HashedBytes, HashedDraw, TraceHashable};
 use std::fmt;
 use std::num::NonZeroU16;
@@ -10,7 +11,7 @@ use std::num::NonZeroU16;
 ///
 /// It has 16 bits to keep messages small, and saturates after 65,535 role changes. All redirects of
 /// the node then have the same epoch, so clients back off before they follow a conflicting one.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Display)]
 pub struct Epoch(NonZeroU16);
 
 impl TraceHashable for Epoch {
@@ -42,12 +43,6 @@ impl Epoch {
 impl Default for Epoch {
     fn default() -> Epoch {
         Epoch::FIRST
-    }
-}
-
-impl fmt::Display for Epoch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
     }
 }
 

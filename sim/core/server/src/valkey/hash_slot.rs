@@ -1,5 +1,6 @@
 //! Cluster hash slots (8.0.1, `keyHashSlot` in cluster.c, and crc16.c).
 
+use derive_more::Display;
 use rebound_engine::hashed;
 
 /// The number of hash slots (`CLUSTER_SLOTS`).
@@ -15,7 +16,8 @@ pub struct HashSlot(pub u16);
 hashed!(struct HashSlot(number));
 
 /// An inclusive range of hash slots.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, Display)]
+#[display("{}-{}", first.0, last.0)]
 pub struct SlotRange {
     /// The first slot.
     pub first: HashSlot,
@@ -57,13 +59,6 @@ impl From<HashSlot> for SlotRange {
             first: slot,
             last: slot,
         }
-    }
-}
-
-/// Formats as `1000-2000`.
-impl std::fmt::Display for SlotRange {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}-{}", self.first.0, self.last.0)
     }
 }
 

@@ -1,18 +1,20 @@
 //! Replies that send a client to another node.
 
-use std::fmt;
-
 use crate::valkey::{Addr, Epoch, HashSlot, ReplicationStatus};
+use derive_more::Display;
 use rebound_engine::hashed;
 
 /// The kind of redirect error.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, Display)]
 pub enum RedirectKind {
     /// `-REDIRECT`: a standalone replica names its primary.
+    #[display("REDIRECT")]
     Redirect,
     /// `-MOVED`: another node owns the slot.
+    #[display("MOVED {}", _0.0)]
     Moved(HashSlot),
     /// `-ASK`: the slot is migrating to another node.
+    #[display("ASK {}", _0.0)]
     Ask(HashSlot),
 }
 
@@ -39,17 +41,6 @@ impl RedirectKind {
         match self {
             RedirectKind::Redirect => None,
             RedirectKind::Moved(slot) | RedirectKind::Ask(slot) => Some(slot),
-        }
-    }
-}
-
-/// Formats as the start of the reply, without the minus: `REDIRECT`, `MOVED 7000`, `ASK 7000`.
-impl fmt::Display for RedirectKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            RedirectKind::Redirect => f.write_str("REDIRECT"),
-            RedirectKind::Moved(slot) => write!(f, "MOVED {}", slot.0),
-            RedirectKind::Ask(slot) => write!(f, "ASK {}", slot.0),
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Detection of kept seeds that no longer run the version that their scenario names.
 
-use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
+use derive_more::Display;
 use rebound_sim::scenario::{shell_path, shell_word};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -13,8 +13,12 @@ use super::tasks::{PinnedTask, RegressionTaskKind};
 use crate::run_spec::RunSpec;
 
 /// A kept seed that runs another version than its scenario now names.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Display)]
 #[serde(deny_unknown_fields)]
+#[display(
+    "kept seed {seed} runs version {version}, but {scenario} now names {scenario_version}; \
+     keep it for that version with `{command}`"
+)]
 pub struct KeptVersionWarning {
     /// The scenario's path.
     pub scenario: String,
@@ -28,16 +32,6 @@ pub struct KeptVersionWarning {
     pub scenario_version: String,
     /// The command that keeps the seed under the scenario's version too.
     pub command: String,
-}
-
-impl fmt::Display for KeptVersionWarning {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "kept seed {} runs version {}, but {} now names {}; keep it for that version with `{}`",
-            self.seed, self.version, self.scenario, self.scenario_version, self.command
-        )
-    }
 }
 
 /// Returns the warnings about `tasks`, which belong to the `entries` of the file in `folder`.

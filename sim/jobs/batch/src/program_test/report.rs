@@ -187,7 +187,7 @@ impl TestedProgram {
 }
 
 /// The results of one program in all combinations of one failover.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct FailoverResult {
     /// The failover.
     pub failover: FailoverKind,

@@ -40,7 +40,7 @@ const MAX_OUTAGES: usize = 4;
 const MAX_MESSAGES: usize = 5;
 
 /// The result of one combination.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 pub struct CombinationResult {
     pub program: usize,
     pub failover: FailoverKind,
@@ -453,20 +453,9 @@ impl Combination<'_> {
         let mut result = CombinationResult {
             program: self.program,
             failover,
-            figures: None,
-            harm: None,
-            failures: Vec::new(),
-            doubts: Vec::new(),
-            not_judged: None,
-            harms: Vec::new(),
-            unjudged_repeats: Vec::new(),
-            new_output: Vec::new(),
             scenario: Some(scenario.clone()),
-            trace: None,
-            execution: None,
             files: self.opened_files(options, &[]),
-            profile: None,
-            mixed_transports: None,
+            ..CombinationResult::default()
         };
 
         let doubt = |check: CheckId, why, trace| {

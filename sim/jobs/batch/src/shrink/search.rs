@@ -7,6 +7,7 @@ use std::time::Instant;
 use super::candidate::{ShrinkCandidate, ShrinkGoal, ShrinkSizeLimit, ShrinkTrialResult};
 use super::edits::ShrinkEdit;
 use super::{ShrinkOptions, ShrinkProgress, size};
+use derive_more::From;
 use rebound_sim::results::RunReport;
 
 use crate::error::Error;
@@ -18,18 +19,13 @@ use crate::pool::{JobOutcome, Pool, ResultOrder, StopFlag, break_if};
 const EVENT_BUDGET: u64 = 25_000_000;
 
 /// The reason that the search ended before reaching a minimum.
-#[derive(Debug)]
+#[derive(Debug, From)]
 pub(super) enum ShrinkInterruption {
     /// The observer, the time limit or the event budget stopped it.
     Early,
     /// A run failed.
+    #[from]
     Failed(Error),
-}
-
-impl From<Error> for ShrinkInterruption {
-    fn from(error: Error) -> ShrinkInterruption {
-        ShrinkInterruption::Failed(error)
-    }
 }
 
 /// The state of the search.

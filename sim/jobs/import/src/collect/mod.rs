@@ -14,9 +14,9 @@ mod redact;
 mod url;
 
 use std::collections::{BTreeSet, VecDeque};
-use std::fmt;
 use std::time::{Duration, Instant};
 
+use derive_more::Display;
 use rebound_host::cluster_nodes::ClusterNodesLine;
 use rebound_host::info::member;
 use rebound_sim::scenario::MAX_NODES;
@@ -84,7 +84,8 @@ pub enum CollectError {
     UnlistedSentinel(String),
 }
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Display)]
+#[display("{host}:{port}")]
 struct InstanceAddress {
     host: String,
     port: String,
@@ -96,12 +97,6 @@ impl InstanceAddress {
             host: host.to_owned(),
             port: port.to_owned(),
         })
-    }
-}
-
-impl fmt::Display for InstanceAddress {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", self.host, self.port)
     }
 }
 

@@ -49,6 +49,7 @@ pub(crate) const OTHER_PRIMARY: &str = "request/other-primary";
     Copy,
     Clone,
     Debug,
+    Default,
     PartialEq,
     Eq,
     Serialize,
@@ -60,6 +61,7 @@ pub(crate) const OTHER_PRIMARY: &str = "request/other-primary";
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum FailoverKind {
+    #[default]
     Planned,
     PlannedFailover,
     PlannedReadonly,

@@ -1,22 +1,17 @@
 //! The commands that a program sends, and that the servers of its managed service are too old for.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
+use derive_more::Display;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::ExternalRequestId;
 
 use super::PlatformProfile;
 
 /// The major and minor version of a server.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Display)]
+#[display("{_0}.{_1}")]
 pub(crate) struct CommandSetVersion(pub u8, pub u8);
-
-impl fmt::Display for CommandSetVersion {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.0, self.1)
-    }
-}
 
 /// The commands since 6.0, from `COMMAND DOCS` of Valkey 9.1.0. One that Redis had first has that
 /// version. `CLIENT SETINFO` and `CLIENT CAPA` are left out, because libraries ignore their errors.

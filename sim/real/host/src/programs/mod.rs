@@ -25,10 +25,10 @@ mod server_logs;
 #[cfg(all(test, virtual_time))]
 mod tests;
 
-use std::fmt;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::PathBuf;
 
+use derive_more::Display;
 use rebound_engine::Duration;
 use rebound_net::{TcpKeepalive, TcpTimeLimits};
 use rebound_sim::scenario::programs::held_request::HeldRequest;
@@ -163,21 +163,14 @@ pub enum ProgramOutput {
 }
 
 /// The exit status of a program.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Display)]
 pub enum ProgramExit {
     /// It exited with this code.
+    #[display("exited with code {_0}")]
     Code(i32),
     /// This signal killed it.
+    #[display("was killed by signal {_0}")]
     Signal(i32),
-}
-
-impl fmt::Display for ProgramExit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ProgramExit::Code(code) => write!(f, "exited with code {code}"),
-            ProgramExit::Signal(signal) => write!(f, "was killed by signal {signal}"),
-        }
-    }
 }
 
 /// A reason why a program cannot run. Its text continues a sentence whose subject is the program.

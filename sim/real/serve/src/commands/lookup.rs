@@ -8,8 +8,9 @@ use super::{CommandCall, CommandError};
 use crate::resp::Arg;
 
 /// The kind of server.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum ServerKind {
+    #[default]
     Node,
     Sentinel,
 }

@@ -1,17 +1,20 @@
 //! The arguments of a request, which are arbitrary bytes.
 
 use std::borrow::Cow;
-use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use derive_more::Display;
 use rebound_sim::text::excerpt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// An argument of a request: a command name, a key or a value.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema, Display,
+)]
 #[serde(from = "JsonArg", into = "JsonArg")]
+#[display("{}", excerpt(self, 40))]
 pub struct Arg(Arc<[u8]>);
 
 /// An argument in JSON: a string if it is UTF-8, otherwise an array of bytes.
@@ -81,12 +84,5 @@ impl Deref for Arg {
 
     fn deref(&self) -> &[u8] {
         &self.0
-    }
-}
-
-/// Shows the first 40 bytes, masked and escaped for printing.
-impl fmt::Display for Arg {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&excerpt(self, 40))
     }
 }

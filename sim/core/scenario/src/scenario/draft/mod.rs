@@ -9,6 +9,7 @@ mod clients;
 #[cfg(test)]
 mod tests;
 
+use derive_more::From;
 use rebound_engine::Duration;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -22,7 +23,7 @@ use super::string_or_object::NameList;
 pub use clients::ClientGroupDraft;
 
 /// A scenario that has not been validated yet.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, From)]
 pub struct ScenarioDraft {
     document: Value,
 }
@@ -48,12 +49,6 @@ pub struct DnsRecordDraft {
     pub vanish: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub always_resolves: Option<bool>,
-}
-
-impl From<Value> for ScenarioDraft {
-    fn from(document: Value) -> ScenarioDraft {
-        ScenarioDraft { document }
-    }
 }
 
 /// Appends to a list, which may not exist yet.

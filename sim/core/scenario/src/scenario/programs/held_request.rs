@@ -1,13 +1,14 @@
 //! The request that `--set hold-request=NUMBER:DURATION` holds back.
 
-use std::fmt;
 use std::str::FromStr;
 
+use derive_more::Display;
 use rebound_engine::Duration;
 use rebound_server::text::quoted;
 
 /// A request that a test sends late, as if it had slept before it.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Display)]
+#[display("{number}:{length}")]
 pub struct HeldRequest {
     /// Its position among the requests of the test to its own servers, counted from one.
     pub number: u64,
@@ -41,11 +42,5 @@ impl FromStr for HeldRequest {
             return Err(malformed());
         }
         Ok(HeldRequest { number, length })
-    }
-}
-
-impl fmt::Display for HeldRequest {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", self.number, self.length)
     }
 }

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::str::FromStr;
 
+use derive_more::Display;
 use rebound_engine::Duration;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{self, Deserializer};
@@ -63,7 +64,8 @@ pub enum DisklessLoad {
 }
 
 /// One rule of `save`: write an RDB file after this time if there are this many changes.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, Display)]
+#[display("{seconds} {changes}")]
 pub(crate) struct SavePoint {
     pub(crate) seconds: u32,
     pub(crate) changes: u32,
@@ -115,12 +117,6 @@ impl FromStr for SavePointList {
         points
             .map(SavePointList)
             .ok_or("pairs of seconds and changes, such as \"3600 1 300 100\", or \"\" for none")
-    }
-}
-
-impl fmt::Display for SavePoint {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.seconds, self.changes)
     }
 }
 
@@ -222,7 +218,8 @@ impl fmt::Display for ClientClassBufferLimit {
 
 /// The value of `client-output-buffer-limit`, such as `replica 256mb 64mb 60`. A class that the
 /// text omits has Valkey's default.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, Display)]
+#[display("{}", self.config_lines().join(" "))]
 pub struct OutputBufferLimits([OutputBufferLimit; 3]);
 
 impl OutputBufferLimits {
@@ -267,12 +264,6 @@ impl FromStr for OutputBufferLimits {
             limits.set(limit);
         }
         Ok(limits)
-    }
-}
-
-impl fmt::Display for OutputBufferLimits {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.config_lines().join(" "))
     }
 }
 

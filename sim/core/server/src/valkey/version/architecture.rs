@@ -1,21 +1,24 @@
 //! The processor architecture of real servers and programs.
 
-use std::fmt;
-
+use derive_more::Display;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const AARCH64_SUFFIX: &str = "-aarch64";
 
 /// The architecture of a real process. A seed gives another run on the other one.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Display,
+)]
 pub enum Architecture {
     /// x86-64, which files and hashes leave unnamed.
     #[default]
     #[serde(rename = "x86-64")]
+    #[display("x86-64")]
     X86_64,
     /// 64-bit Arm.
     #[serde(rename = "aarch64")]
+    #[display("aarch64")]
     Aarch64,
 }
 
@@ -60,15 +63,6 @@ impl Architecture {
         let current = Architecture::CURRENT;
         (self != current).then(|| {
             format!("the seed comes from {self}, and gives real processes another run on {current}")
-        })
-    }
-}
-
-impl fmt::Display for Architecture {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Architecture::X86_64 => "x86-64",
-            Architecture::Aarch64 => "aarch64",
         })
     }
 }

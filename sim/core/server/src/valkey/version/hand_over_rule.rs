@@ -4,6 +4,7 @@
 
 use std::fmt;
 
+use derive_more::Display;
 use rebound_engine::Duration;
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
@@ -173,7 +174,8 @@ impl fmt::Display for RuleResponse {
 }
 
 /// A response for some of the cases. The others are left to the version's gates.
-#[derive(Copy, Clone, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, PartialEq, Eq, Hash, Display)]
+#[display("{}", self.lines().join("; "))]
 pub struct HandOverRule([Option<RuleResponse>; RuleCase::COUNT]);
 
 impl HandOverRule {
@@ -251,13 +253,6 @@ impl HandOverRule {
             }
         }
         lines
-    }
-}
-
-/// Formats as the value of `--set rule=`.
-impl fmt::Display for HandOverRule {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.lines().join("; "))
     }
 }
 

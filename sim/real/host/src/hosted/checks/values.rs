@@ -1,8 +1,8 @@
 //! The value of a key as named parts, in a form that does not depend on its encoding.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
+use derive_more::Display;
 use rebound_sim::scenario::quoted;
 
 use crate::reply::{Resp, field, field_items};
@@ -18,12 +18,15 @@ const LOCAL_STREAM_FIELDS: [&str; 4] = [
 ];
 
 /// The expiry of a key or of a hash field.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Display)]
 pub(super) enum Expiry {
+    #[display("")]
     Never,
     /// At a time that depends on the node.
+    #[display(" with an expiry")]
     Relative,
     /// At this Unix time in milliseconds.
+    #[display(" (expires at {_0})")]
     At(i64),
 }
 
@@ -48,17 +51,6 @@ impl Expiry {
             Expiry::Never => false,
             Expiry::Relative => true,
             Expiry::At(at) => at <= clock,
-        }
-    }
-}
-
-/// Formats the expiry as a phrase with a leading space, or as nothing.
-impl fmt::Display for Expiry {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Expiry::Never => Ok(()),
-            Expiry::Relative => f.write_str(" with an expiry"),
-            Expiry::At(at) => write!(f, " (expires at {at})"),
         }
     }
 }

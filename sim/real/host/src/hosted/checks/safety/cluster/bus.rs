@@ -1,7 +1,7 @@
 //! Framing and parsing of cluster bus messages (`clusterMsg`, 9.1.2, cluster_legacy.h). The layout
 //! is the same from Redis 6.2 on.
 
-use std::fmt;
+use derive_more::Display;
 
 pub(in crate::hosted::checks) const SIGNATURE: &[u8] = b"RCmb";
 pub(super) const HEADER_BYTES: usize = 2_256;
@@ -28,7 +28,8 @@ pub(super) mod offset {
 }
 
 /// The ID of a cluster node.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Display)]
+#[display("{}", String::from_utf8_lossy(_0))]
 pub(super) struct ClusterNodeName(pub(super) [u8; 40]);
 
 impl ClusterNodeName {
@@ -36,12 +37,6 @@ impl ClusterNodeName {
     pub(super) fn parse(bytes: &[u8]) -> Option<ClusterNodeName> {
         let name = bytes.first_chunk().filter(|name| name[0] != 0);
         name.copied().map(ClusterNodeName)
-    }
-}
-
-impl fmt::Display for ClusterNodeName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&String::from_utf8_lossy(&self.0))
     }
 }
 
