@@ -21,7 +21,7 @@ async fn main() -> Result<(), Error> {
             }
         })
         // Without a policy, fred never reconnects.
-        .set_library(ReconnectPolicy::default())
+        .set_policy(ReconnectPolicy::default())
         .build()?;
     client.init().await?;
 
