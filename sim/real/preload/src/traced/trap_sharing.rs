@@ -91,6 +91,7 @@ extern "C" fn on_fault(signal: c_int) {
 
 #[cfg(test)]
 #[cfg(target_arch = "x86_64")]
+#[expect(clippy::disallowed_types, reason = "the real clock is the subject")]
 mod tests {
     use std::process::Command;
     use std::time::Instant;
