@@ -96,7 +96,7 @@ impl Counterfactual {
 }
 
 /// A run has no result if a real server refuses a setting, or if no choice of its schedule fits.
-pub(crate) fn unless_refused<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
+pub fn unless_refused<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
     match result {
         Ok(value) => Ok(Some(value)),
         Err(Error::Process(_) | Error::Input(_)) => Ok(None),

@@ -54,6 +54,7 @@ pub use bisect::{BisectOptions, BisectReport, bisect};
 pub use cause::{RootCauseOptions, RootCauseReport, cause};
 pub use check::{RegressionCheckOptions, check};
 pub use compare::{CompareOptions, compare};
+pub use counterfactual::unless_refused;
 pub use mutate::{MutateOptions, MutateProgress, MutateReport, mutate};
 pub use shrink::{ShrinkOptions, ShrinkProgress, ShrinkReport, shrink};
 pub use swarm::{FaultSearchOptions, swarm};

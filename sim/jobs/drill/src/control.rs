@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use rebound_batch::explain::{ExplainedOutage, OutagePhaseCause};
-use rebound_batch::{Error, trials};
+use rebound_batch::{Error, trials, unless_refused};
 use rebound_engine::Duration;
 use rebound_import::drill::{START, approximate};
 use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
@@ -58,12 +58,9 @@ pub fn find_standing_harm(
     };
 
     rehearsal.settings.check_interrupt()?;
-    match trials::measure(&control, FIRST_SEED) {
-        Ok(measured) => Ok(StandingHarm::of(&measured)),
-        // The rows report a server that refuses a setting.
-        Err(Error::Input(_) | Error::Process(_)) => Ok(None),
-        Err(error) => Err(error),
-    }
+    // The rows report a server that refuses a setting.
+    let measured = unless_refused(trials::measure(&control, FIRST_SEED))?;
+    Ok(measured.as_ref().and_then(StandingHarm::of))
 }
 
 /// Returns the part of `drill` that precedes its fault, in a form that can run.

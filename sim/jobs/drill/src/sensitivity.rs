@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
-use rebound_batch::Error;
 use rebound_batch::memo::Memo;
 use rebound_batch::pool::{Pool, ResultOrder};
+use rebound_batch::{Error, unless_refused};
 use rebound_import::drill::{approximate, with_light_load};
 use rebound_import::options::FailoverKind;
 use rebound_import::variation::{AssumedRange, AssumedSubject, Variation};
@@ -71,18 +71,11 @@ impl VariedAssumption {
             )
         })?;
 
-        let others = self
-            .changes
-            .iter()
-            .map(|change| &change.drill)
-            .filter(|drill| **drill != worst.drill)
-            .unique()
-            .join(", ");
-        let others = if others.is_empty() {
-            String::new()
-        } else {
-            format!(" It also changes {others}.")
-        };
+        let drills = self.changes.iter().map(|change| &change.drill).unique();
+        let mut others = drills.filter(|drill| **drill != worst.drill).join(", ");
+        if !others.is_empty() {
+            others = format!(" It also changes {others}.");
+        }
 
         let drill = &worst.drill;
         let assumed = if has_table {
@@ -243,11 +236,8 @@ impl VariationRunner<'_> {
                 return Ok(None);
             };
             let trial = Trial { version, ..light };
-            match self.rehearsal.answer(&trial, 0, |_| {}) {
-                // The server in `PATH` may lack one of the settings.
-                Err(Error::Input(_) | Error::Process(_)) => Ok(None),
-                result => result,
-            }
+            // The server in `PATH` may lack one of the settings.
+            unless_refused(self.rehearsal.answer(&trial, 0, |_| {})).map(Option::flatten)
         };
         Ok(run(assumed)?.zip(run(varied)?))
     }

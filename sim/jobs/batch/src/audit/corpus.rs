@@ -46,14 +46,11 @@ pub(super) fn features(coverage: &RunCoverage, watched: &[WatchedSourceFile]) ->
     let reached = lines
         .filter(|(id, _)| coverage.servers.lines.contains(id))
         .map(|(_, name)| name);
-    reached
-        .chain(
-            coverage
-                .points
-                .indices()
-                .map(|index| format!("state {index}")),
-        )
-        .collect()
+    let states = coverage
+        .points
+        .indices()
+        .map(|index| format!("state {index}"));
+    reached.chain(states).collect()
 }
 
 /// A folder, as it was at the start of the audit and with the audit's own additions.

@@ -445,7 +445,8 @@ impl BuildPair<'_> {
         let why = ours.describe(&plan, symptom, theirs.as_ref());
         let suspected_logs = &ours.history.logs;
         let other_logs = theirs.as_ref().map(|theirs| &theirs.history.logs);
-        let diverged_at = other_logs.and_then(|logs| suspected_logs.divergence_time(logs));
+        let divergence = other_logs.and_then(|logs| suspected_logs.divergence(logs));
+        let diverged_at = divergence.as_ref().map(|(at, _)| *at);
 
         // The diagram and the stories show the audited build first. For an improvement, `ours` is
         // the baseline's run.
@@ -460,8 +461,7 @@ impl BuildPair<'_> {
             Some(BuildDiagram::new(&plan, runs, diverged_at, until))
         });
 
-        let divergence = other_logs.and_then(|logs| suspected_logs.divergence(logs));
-        let stories = divergence.map(|mut sides| {
+        let stories = divergence.map(|(_, mut sides)| {
             if self.direction == AuditDirection::Better {
                 sides.reverse();
             }

@@ -78,20 +78,13 @@ impl ServerLogs {
             .filter(move |index| counterparts[*index].is_none() && !banners.contains(index))
     }
 
-    /// Returns the time of the first line that only one of the logs has.
-    pub(super) fn divergence_time(&self, other: &ServerLogs) -> Option<Time> {
-        let sides = [(self, other), (other, self)].into_iter();
-        sides
-            .filter_map(|(own, other)| Some(own.0[own.extra_lines(other).next()?].0))
-            .min()
-    }
-
-    /// Returns the last line of each log before the two diverge, and then the lines that the other
-    /// log lacks. Shared lines would crowd those out.
+    /// Returns the time of the first line that only one of the logs has. Also returns the last line of
+    /// each log before the two diverge, followed by the lines that the other log lacks. Shared lines
+    /// would crowd those out.
     pub(super) fn divergence<'a>(
         &'a self,
         other: &'a ServerLogs,
-    ) -> Option<[Vec<&'a TimedLogLine>; 2]> {
+    ) -> Option<(Time, [Vec<&'a TimedLogLine>; 2])> {
         let starts_before_extra = |own: &ServerLogs, other: &ServerLogs| {
             let extra = own.extra_lines(other).next()?;
             let counterparts = own.counterparts(other);
@@ -102,17 +95,16 @@ impl ServerLogs {
         };
         let by_other =
             starts_before_extra(other, self).map(|(at, [theirs, ours])| (at, [ours, theirs]));
-        let (_, [ours, theirs]) = starts_before_extra(self, other)
+        let (at, [ours, theirs]) = starts_before_extra(self, other)
             .into_iter()
             .chain(by_other)
             .min()?;
-        Some(
-            [(self, other, ours), (other, self, theirs)].map(|(own, other, start)| {
-                let extra = own.extra_lines(other).filter(|index| *index > start);
-                let indices = std::iter::once(start).chain(extra).take(STORY_LINES);
-                indices.filter_map(|index| own.0.get(index)).collect()
-            }),
-        )
+        let sides = [(self, other, ours), (other, self, theirs)].map(|(own, other, start)| {
+            let extra = own.extra_lines(other).filter(|index| *index > start);
+            let indices = std::iter::once(start).chain(extra).take(STORY_LINES);
+            indices.filter_map(|index| own.0.get(index)).collect()
+        });
+        Some((at, sides))
     }
 
     /// Selects the lines that best explain a symptom at `until`: the first ones that the other
@@ -164,7 +156,7 @@ mod tests {
     #[test]
     fn a_banner_is_a_divergence_only_if_the_start_fails() {
         let theirs = log("oO0Oo|Server initialized|ready");
-        let time = |ours| log(ours).divergence_time(&theirs);
+        let time = |ours| log(ours).divergence(&theirs).map(|(at, _)| at);
         assert_eq!(time("oO0Oo|module|Server initialized|ready"), None);
         assert_eq!(
             time("oO0Oo|module|Server initialized|ready|resync"),
@@ -181,7 +173,7 @@ mod tests {
         let ours =
             log("oO0Oo|clock|module|Server initialized|done, keys: 1, fields: 0.|sync|reuse");
         let theirs = log("oO0Oo|Server initialized|done, keys: 1.|sync|rewrite");
-        let stories = ours.divergence(&theirs).unwrap();
+        let (_, stories) = ours.divergence(&theirs).unwrap();
         let starts = stories.map(|lines| [lines[0].2.as_str(), lines[1].2.as_str()]);
         assert_eq!(starts, [["sync", "reuse"], ["sync", "rewrite"]]);
     }
@@ -194,7 +186,7 @@ mod tests {
             lines.collect::<Vec<_>>().join("|")
         };
         let theirs = log("a|offset 99|b|c|d|e|f|g|h|i");
-        let stories = ours.divergence(&theirs).unwrap();
+        let (_, stories) = ours.divergence(&theirs).unwrap();
         let starts =
             stories.map(|lines| Vec::from_iter(lines.iter().map(|line| line.2.clone())).join("|"));
         assert_eq!(starts, ["b|full resync", "b"]);

@@ -4,7 +4,7 @@ use rebound_engine::{CompactSort, Duration};
 use rebound_sim::scenario::DEFAULT_SAVE_POINTS;
 use serde_json::Value;
 
-use crate::shrink::{describe_step, list, plain_text};
+use crate::shrink::{describe_step, duration, list, plain_text};
 
 /// Returns a clause for each step. Steps that wait for a trigger follow those with a time.
 pub(super) fn steps(scenario: &Value) -> Vec<String> {
@@ -48,10 +48,6 @@ pub(super) fn settings(scenario: &Value) -> Vec<String> {
         }
     }
     settings
-}
-
-fn duration(value: &Value) -> Option<Duration> {
-    Duration::parse(value.as_str()?).ok()
 }
 
 fn with_rounded_times(step: &Value) -> Value {

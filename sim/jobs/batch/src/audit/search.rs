@@ -437,17 +437,15 @@ impl<'a> SetupSearch<'a> {
         }
 
         self.tally.add_run(&self.setup.plan, ours, error);
-        if let Some(theirs) = theirs {
-            for (symptom, failure) in ours.masked_guarantees(theirs) {
-                let audit_seed = self.audit_seed;
-                let failure = failure.describe();
-                let reason = format!("in seed {audit_seed}, the baseline had {failure} earlier");
-                self.tally.masked.entry(symptom.name()).or_insert(reason);
-            }
-        }
 
         let mut differences = Vec::new();
         if let Some(theirs) = theirs {
+            for (symptom, failure) in ours.masked_guarantees(theirs) {
+                let audit_seed = self.audit_seed;
+                let reason = format!("in seed {audit_seed}, the baseline had {failure} earlier");
+                self.tally.masked.entry(symptom.name()).or_insert(reason);
+            }
+
             for (direction, one, other) in [
                 (AuditDirection::Worse, ours, theirs),
                 (AuditDirection::Better, theirs, ours),

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use derive_more::Display;
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::{
     Cause, CheckClass, CheckId, Finding, FindingIdentity, Margin, ReadOrWrite, RunReport,
@@ -273,19 +274,12 @@ pub(super) struct RunOutcome {
 }
 
 /// A failure that keeps a build from code that it would otherwise have run.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Display)]
 pub(super) enum BlockingFailure {
+    #[display("crashed")]
     Crash,
+    #[display("failed a full resync")]
     FailedResync,
-}
-
-impl BlockingFailure {
-    pub(super) fn describe(self) -> &'static str {
-        match self {
-            BlockingFailure::Crash => "crashed",
-            BlockingFailure::FailedResync => "failed a full resync",
-        }
-    }
 }
 
 impl RunOutcome {

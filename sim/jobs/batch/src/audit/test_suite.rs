@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
+use itertools::Itertools;
 use rebound_generate::setup::LearnedSequence;
 use rebound_sim::real::launcher_for;
 use rebound_sim::real::test_suite::{RecordedTest, SuiteRecording, SuiteRun};
@@ -163,6 +164,10 @@ fn problems(run: &SuiteRecording) -> BTreeMap<TestProblem, String> {
     problems
 }
 
+fn has_no_reply(run: &SuiteRecording) -> bool {
+    run.tests.iter().all(|test| test.replies.is_empty())
+}
+
 /// A suite vouches for a build only with tests that passed. `runs` begins with the audited build's.
 fn doubt(runs: &[SuiteRecording], has_suspect: bool) -> Option<String> {
     let ours = &runs[0];
@@ -172,10 +177,7 @@ fn doubt(runs: &[SuiteRecording], has_suspect: bool) -> Option<String> {
         .flat_map(|run| &run.tests)
         .find(|test| !names.contains(&test.name));
 
-    let why = if runs
-        .iter()
-        .any(|run| run.tests.iter().all(|test| test.replies.is_empty()))
-    {
+    let why = if runs.iter().any(has_no_reply) {
         "one build gave the suite no reply"
     } else if let Some(test) = missing {
         &format!("the test \"{}\" ran only on the baseline", test.name)
@@ -267,10 +269,7 @@ impl SuiteAudit<'_> {
         let mut builds = vec![self.options.server];
         builds.extend(self.options.baseline);
         let mut first = self.record(&builds, 0, 0, None)?;
-        if first
-            .iter()
-            .all(|run| run.tests.iter().all(|test| test.replies.is_empty()))
-        {
+        if first.iter().all(has_no_reply) {
             let ending = first[0].failure.as_deref().unwrap_or("exited with code 0");
             return Err(Error::Input(format!(
                 "the suite {} got no reply from a program named valkey-server or redis-server; expected a command that starts its own servers, such as `./runtest --single unit/type/list`. It {ending}",
@@ -314,15 +313,11 @@ impl SuiteAudit<'_> {
             .extend(tests.iter().flat_map(|test| &test.lines));
 
         let learned = tests.into_iter().filter(|test| !test.commands.is_empty());
-        Ok((
-            result,
-            learned
-                .map(|test| LearnedSequence {
-                    commands: test.commands,
-                    lines: test.lines,
-                })
-                .collect(),
-        ))
+        let sequences = learned.map(|test| LearnedSequence {
+            commands: test.commands,
+            lines: test.lines,
+        });
+        Ok((result, sequences.collect()))
     }
 
     /// Lists the changed behaviour in `result`, and tries the `suspects` on further seeds.
@@ -447,13 +442,8 @@ impl SuiteAudit<'_> {
         let seed = self.options.first_seed();
         let options = self.options.server.options();
         let builds = &self.options.build_arguments;
-        let words: Vec<_> = self
-            .options
-            .suite
-            .iter()
-            .map(|word| shell_word(word))
-            .collect();
-        let suite = words.join(" ");
+        let words = self.options.suite.iter();
+        let suite = words.map(|word| shell_word(word)).join(" ");
         let evidence = AuditEvidence {
             why: why.to_owned(),
             confirmed: seeds.agree == FURTHER_SEEDS,

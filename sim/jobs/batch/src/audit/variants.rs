@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::evidence::{SeedComparison, Suspect};
 use super::state::AuditDirection;
 use crate::error::Error;
+use crate::shrink::duration;
 
 /// The search ends after this many variants in a row without the difference.
 const MAX_MISSES: u64 = 18;
@@ -54,7 +55,7 @@ pub(super) fn shift_one_step(scenario: &Value, draw: &mut Draw) -> Value {
         .flatten();
     let mut times: Vec<(Duration, &mut Value)> = fields
         .filter(|(name, _)| matches!(name.as_str(), "at" | "after"))
-        .filter_map(|(_, value)| Some((Duration::parse(value.as_str()?).ok()?, value)))
+        .filter_map(|(_, value)| Some((duration(value)?, value)))
         .collect();
     if !times.is_empty() {
         let (time, value) = times.swap_remove(draw.between(0, times.len() as u64 - 1) as usize);

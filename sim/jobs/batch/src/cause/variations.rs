@@ -9,7 +9,7 @@ use rebound_sim::world::ScenarioRunner;
 use rebound_trial::paired::EvidenceGap;
 
 use super::report::NeededEvent;
-use crate::counterfactual::{Counterfactual, RerunFate};
+use crate::counterfactual::Counterfactual;
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
@@ -46,12 +46,6 @@ impl RootCauseRerunner<'_> {
         Ok(alike.count() as u64)
     }
 
-    /// Returns the fate of the finding in each run, or `None` for one that ends without a report.
-    pub(super) fn fates(&self, runs: &[Counterfactual]) -> Result<Vec<Option<RerunFate>>, Error> {
-        let pool = Pool::new(self.threads, ResultOrder::OfJobs);
-        pool.map(runs, |run| run.fate(&self.wanted, &self.gaps))
-    }
-
     /// Returns the run in which `choices` have their defaults.
     pub(super) fn without_choices(&self, choices: &[&RecordedChoice]) -> Counterfactual {
         Counterfactual::without_choices(self.case, choices.iter().map(|choice| &choice.name))
@@ -62,10 +56,12 @@ impl RootCauseRerunner<'_> {
         &self,
         choices: &[&RecordedChoice],
     ) -> Result<Vec<Option<Recurrence>>, Error> {
-        let runs = choices.iter().map(|choice| self.without_choices(&[choice]));
-        let fates = self.fates(&runs.collect::<Vec<_>>())?.into_iter();
-        let judged = fates.map(|fate| fate.filter(|fate| fate.is_judged));
-        Ok(judged.map(|fate| Some(fate?.recurrence)).collect())
+        Pool::new(self.threads, ResultOrder::OfJobs).map(choices, |choice| {
+            let run = self.without_choices(&[choice]);
+            let fate = run.fate(&self.wanted, &self.gaps)?;
+            let judged = fate.filter(|fate| fate.is_judged);
+            Ok(judged.map(|fate| fate.recurrence))
+        })
     }
 
     /// Returns the stated rule, if the finding disappears or changes without it.

@@ -1,6 +1,7 @@
 //! Evaluation of a scenario's `expect` entry over a series of runs.
 
 use super::RegressionCheckOptions;
+use itertools::Itertools;
 use rebound_sim::results::{Cause, CheckId, CheckOutcome, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict};
 
@@ -187,10 +188,7 @@ impl<'a> ExpectationTally<'a> {
                 format!("{least} to {most} of 1000 runs flagged")
             }
         }];
-        let names = |checks: &[CheckId]| {
-            let names: Vec<_> = checks.iter().map(|check| check.name()).collect();
-            names.join(", ")
-        };
+        let names = |checks: &[CheckId]| checks.iter().map(|check| check.name()).join(", ");
         if !self.expectation.findings.is_empty() {
             parts.push(format!(
                 "each flagged run with {}",

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use itertools::Itertools;
 use rebound_sim::results::{CheckId, CheckOutcome, Owner, Verdict};
 use rebound_trial::judge::{Objection, ReasonKind, Tolerance, TrialResult, verdict};
 use rebound_trial::output::{has_assertion_grown, is_same_assertion};
@@ -44,12 +45,11 @@ impl KeptTestResult {
         harms.remove(ReasonKind::Paused.name());
         harms.remove(ReasonKind::BusyLoop.name());
         harms.remove(ReasonKind::NewErrors.name());
-        harms.extend(
-            row.worst
-                .as_ref()
-                .filter(|it| it.outage().needs_repair())
-                .map(|_| NO_RECOVERY.to_owned()),
-        );
+        if let Some(worst) = &row.worst
+            && worst.outage().needs_repair()
+        {
+            harms.insert(NO_RECOVERY.to_owned());
+        }
         let assertions = row.failures.iter().filter_map(TestFinding::assertion);
         KeptTestResult {
             failures: checks(&row.failures),
@@ -114,29 +114,24 @@ impl KeptTestResult {
             .collect();
         match same[..] {
             [] => Some(WorseFailure::new(failure)),
-            _ if same
-                .iter()
-                .any(|known| !has_assertion_grown(known, message)) =>
-            {
-                None
+            [first, ..] if same.iter().all(|known| has_assertion_grown(known, message)) => {
+                WorseFailure::grown(failure, first)
             }
-            [first, ..] => WorseFailure::grown(failure, first),
+            [_, ..] => None,
         }
     }
 }
 
 impl fmt::Display for KeptTestResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let parts = [("FAILED", &self.failures), ("harm", &self.harms)].into_iter();
-        let parts = parts.filter(|(_, checks)| !checks.is_empty());
-        let text = parts.map(|(word, checks)| {
-            format!("{word} ({})", Vec::from_iter(checks.clone()).join(", "))
-        });
-        f.write_str(
-            &text
-                .reduce(|one, next| format!("{one}, {next}"))
-                .unwrap_or("ok".to_owned()),
-        )
+        let failures = self.failures.iter().join(", ");
+        let harms = self.harms.iter().join(", ");
+        match (self.failures.is_empty(), self.harms.is_empty()) {
+            (true, true) => f.write_str("ok"),
+            (false, true) => write!(f, "FAILED ({failures})"),
+            (true, false) => write!(f, "harm ({harms})"),
+            (false, false) => write!(f, "FAILED ({failures}), harm ({harms})"),
+        }
     }
 }
 
@@ -204,14 +199,10 @@ impl RegressionTask {
         let is_news = |it: &&TestFinding| {
             !expected.failures.contains(&it.check) && outcome != CheckOutcome::Passed
         };
-        let reason = row.findings().find(is_news).map(|it| &it.why);
-        text.extend(
-            reason
-                .or(row.not_judged.keys().next().filter(|_| !is_decided))
-                .map(|why| format!(": {why}")),
-        );
         if let Some(finding) = row.findings().find(is_news) {
-            text += &describe_remedies(finding);
+            text += &format!(": {}{}", finding.why, describe_remedies(finding));
+        } else if !is_decided && let Some(why) = row.not_judged.keys().next() {
+            text += &format!(": {why}");
         }
         if let Some(mismatch) = entry.architecture_mismatch() {
             text += &format!(" ({mismatch})");

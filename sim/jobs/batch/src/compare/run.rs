@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use itertools::Itertools;
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -83,11 +84,9 @@ pub struct CompareResult {
 /// # Errors
 /// If the list is empty or has a duplicate.
 pub fn check_versions(versions: &[&'static Behaviour]) -> Result<(), Error> {
-    for (index, version) in versions.iter().enumerate() {
-        let name = version.name;
-        if versions[..index].iter().any(|other| other.name == name) {
-            return Err(Error::Input(format!("version \"{name}\" is named twice")));
-        }
+    let names = versions.iter().map(|version| version.name);
+    if let Some(name) = names.duplicates().next() {
+        return Err(Error::Input(format!("version \"{name}\" is named twice")));
     }
     if versions.is_empty() {
         return Err(Error::Input("a comparison needs a version".to_owned()));

@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use itertools::Itertools;
 use rebound_engine::CompactSort;
 use rebound_pool::sinks::metrics::{Metric, RunMetrics};
 use rebound_sim::results::{Harm, Margin, RunReport};
@@ -419,13 +420,10 @@ impl ScenarioChangeSearch<'_> {
     }
 
     fn screening(&self) -> SuggestionScreening {
-        let mut seeds: Vec<u64> = self.harms.iter().map(|harm| harm.seed).collect();
-        seeds.sort_unstable();
-        seeds.dedup();
-
+        let seeds = self.harms.iter().map(|harm| harm.seed).sorted().dedup();
         let discarded = self.discarded.iter();
         SuggestionScreening {
-            screening_seeds: seeds.iter().map(u64::to_string).collect(),
+            screening_seeds: seeds.map(|seed| seed.to_string()).collect(),
             discarded: discarded
                 .map(|(label, reason)| DiscardedSuggestion {
                     label: label.clone(),

@@ -81,26 +81,7 @@ impl<'a> WorstOutages<'a> {
         !self.is_empty() || report.findings.iter().any(origins::is_about_state)
     }
 
-    /// Repeats the run that this sink has observed, and splits its outages into phases. Returns one
-    /// outage for each group that had any, one for its consumers, and one for each further reason why
-    /// a real client never recovered. The worst is first.
-    ///
-    /// # Errors
-    /// If the repeated run differs from `report`.
-    pub(crate) fn explain(
-        &self,
-        case: &RunSpec,
-        report: &RunReport,
-    ) -> Result<Vec<ExplainedOutage>, Error> {
-        if self.is_empty() {
-            return Ok(Vec::new());
-        }
-        Ok(word_all(
-            case,
-            &self.split(case, &self.repeat(case, report)?),
-        ))
-    }
-
+    /// Repeats the run that this sink has observed, and fails if that differs from `report`.
     fn repeat<'c>(
         &self,
         case: &'c RunSpec,
@@ -112,6 +93,8 @@ impl<'a> WorstOutages<'a> {
         Ok(recorder)
     }
 
+    /// Splits the outages into phases. Returns one for each group that had any, one for its consumers,
+    /// and one for each further reason why a real client never recovered. The worst is first.
     fn split(&self, case: &RunSpec, recorder: &OutageRecorder<'_>) -> Vec<DiagnosedOutage> {
         let mut all = Vec::new();
         for group in 0..case.plan.groups.len() {
@@ -211,7 +194,12 @@ pub fn run_with_phases(case: &RunSpec) -> Result<(RunReport, Vec<ExplainedOutage
     let case = &case.recorded()?;
     let mut worst = WorstOutages::new(&case.plan, None);
     let report = case.run(&mut worst)?;
-    let outages = worst.explain(case, &report)?;
+    if worst.is_empty() {
+        return Ok((report, Vec::new()));
+    }
+
+    let recorder = worst.repeat(case, &report)?;
+    let outages = word_all(case, &worst.split(case, &recorder));
     Ok((report, outages))
 }
 

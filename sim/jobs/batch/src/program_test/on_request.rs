@@ -24,9 +24,9 @@ use rebound_trial::platform::{PlatformReport, newer_command_warnings};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
-use xxhash_rust::xxh3::xxh3_64;
 
 use super::saved_test::SavedTest;
+use super::trial::file_name;
 use super::{BlindSpot, DiscoveryMode, RunInputs, SavedTrace, TestOptions, blind_spots};
 use crate::run_spec::RunSpec;
 use crate::{Error, saved_seed};
@@ -196,10 +196,7 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
     }
     let scenario = scenario.into_document();
 
-    let name = format!(
-        "on-request-{:08x}.json",
-        xxh3_64(scenario.to_string().as_bytes()) as u32
-    );
+    let name = file_name("on-request", &scenario);
     let file = options.folder.join(name).to_string_lossy().into_owned();
     let case = options.case(0, &scenario, &file)?.recorded()?;
     judge_run(&case, options.limits)

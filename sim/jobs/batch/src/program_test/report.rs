@@ -166,7 +166,7 @@ impl TestedProgram {
         }
 
         let folder = Path::new(&self.replay_options.as_ref()?.folder);
-        let file = folder.join(file_name(row.failover, row.scenario.as_ref()?));
+        let file = folder.join(file_name(row.failover.name(), row.scenario.as_ref()?));
         Some(file.to_string_lossy().into_owned())
     }
 

@@ -178,7 +178,8 @@ impl TrialOutline for TestReport {
         let has_own_names = |row: &CombinationResult| {
             let mut all = row.failures.iter().chain(&row.doubts).chain(&row.harms);
             all.all(|finding| {
-                Path::new(&finding.file).ends_with(file_name(row.failover, &finding.scenario))
+                let name = file_name(row.failover.name(), &finding.scenario);
+                Path::new(&finding.file).ends_with(name)
             })
         };
         let is_outline_empty = self

@@ -144,14 +144,15 @@ fn diagnose(run: &TrialRun, reason: &TrialReason, followed_for: Option<Duration>
 }
 
 /// Returns a name that no other scenario gets, so that a regression seed can refer to it.
-pub(super) fn file_name(failover: FailoverKind, scenario: &Value) -> String {
+pub(super) fn file_name(stem: &str, scenario: &Value) -> String {
     let hash = xxh3_64(scenario.to_string().as_bytes()) as u32;
-    format!("{}-{hash:08x}.json", failover.name())
+    format!("{stem}-{hash:08x}.json")
 }
 
 impl Combination<'_> {
     fn case(&self, options: &TestOptions, scenario: &Value) -> Result<RunSpec, Error> {
-        let file = options.folder.join(file_name(self.failover, scenario));
+        let name = file_name(self.failover.name(), scenario);
+        let file = options.folder.join(name);
         let case = options.case(self.program, scenario, &file.to_string_lossy())?;
         let mut case = self.control.with_trust(case);
         // The control shows where the request goes, which saves the run from starting over.
@@ -192,10 +193,6 @@ impl Combination<'_> {
             check: reason.kind().name().to_owned(),
             cause: reason.cause().to_owned(),
             is_doubt: remark.result == TrialResult::Inconclusive,
-            subject: String::new(),
-            request_kind: String::new(),
-            remedies: Vec::new(),
-            diagnosis: None,
             request: reason.request().unwrap_or(&self.kind.pattern).to_owned(),
             why,
             summary,
@@ -209,6 +206,7 @@ impl Combination<'_> {
             scenario: scenario.clone(),
             trace,
             file: case.plan.path.clone(),
+            ..TestFinding::default()
         })
     }
 

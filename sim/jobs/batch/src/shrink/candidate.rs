@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rebound_engine::Schedule;
+use rebound_engine::{Duration, Schedule};
 use rebound_sim::results::{CheckId, FindingIdentity, Harm, RunReport, StepOutcome, StepReport};
 use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::trace::NoTrace;
@@ -103,6 +103,11 @@ pub(super) struct ShrinkSizeLimit {
 /// Returns the elements of the array `field` of `object`, or none if it is missing.
 pub(crate) fn list<'v>(object: &'v Value, field: &str) -> &'v [Value] {
     object[field].as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Returns the duration that `value` spells, if it is a string such as `"10ms"`.
+pub(crate) fn duration(value: &Value) -> Option<Duration> {
+    Duration::parse(value.as_str()?).ok()
 }
 
 /// The cost of validating a scenario, in events of equal duration.

@@ -91,25 +91,20 @@ pub(super) fn reset_block_edits(best: &ShrinkCandidate, length: usize) -> Vec<Sh
 
 /// Replaces each choice's value with simpler ones.
 pub(super) fn simpler_value_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
-    let simpler = |answer: &ChoiceValue| -> Vec<ChoiceValue> {
-        match answer {
-            ChoiceValue::Time(time) => simpler_durations(*time)
-                .into_iter()
-                .map(ChoiceValue::Time)
-                .collect(),
-            ChoiceValue::Number(number) => {
-                let less = [1, 2, number / 2]
-                    .into_iter()
-                    .filter(|less| (1..*number).contains(less));
-                less.map(ChoiceValue::Number).collect()
-            }
-        }
-    };
-
     let mut edits = Vec::new();
     for (name, answer) in &best.choices.choices {
         let edit = |answer| ShrinkEdit::Choice(name.clone(), answer);
-        edits.extend(simpler(answer).into_iter().map(edit));
+        match *answer {
+            ChoiceValue::Time(time) => {
+                let simpler = simpler_durations(time).into_iter();
+                edits.extend(simpler.map(ChoiceValue::Time).map(edit));
+            }
+            ChoiceValue::Number(number) => {
+                let candidates = [1, 2, number / 2].into_iter();
+                let smaller = candidates.filter(|less| (1..number).contains(less));
+                edits.extend(smaller.map(ChoiceValue::Number).map(edit));
+            }
+        }
     }
     edits
 }

@@ -10,7 +10,7 @@ use rebound_generate::parts::{JsonPath, JsonPathSegment, at, places, with, witho
 use rebound_sim::scenario::ActionKind;
 use serde_json::{Map, Value, json};
 
-use super::candidate::{ShrinkCandidate, list};
+use super::candidate::{ShrinkCandidate, duration, list};
 use super::steps::StepsToRemove;
 
 /// A change to a candidate.
@@ -200,9 +200,8 @@ pub(super) fn simpler_time_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = joint_time_edits(&best.scenario);
     for path in places(&best.scenario) {
         let value = at(&best.scenario, &path);
-        if let Some(Value::String(text)) = value
+        if let Some(time) = value.and_then(duration)
             && !is_fixed(&path)
-            && let Ok(time) = Duration::parse(text)
         {
             let with_time = |time| ShrinkEdit::With(path.clone(), json!(time));
             edits.extend(simpler_durations(time).into_iter().map(with_time));
@@ -221,10 +220,7 @@ fn one_value(shape: &Map<String, Value>) -> Option<Value> {
         .or_else(|| shape.get("uniform")?.get("low"))
         .or_else(|| shape.get("log_normal")?.get("median"))
         .or_else(|| shape.get("empirical")?.get(0)?.get("is"))?;
-    let is_time = value
-        .as_str()
-        .is_some_and(|text| Duration::parse(text).is_ok());
-    is_time.then(|| value.clone())
+    duration(value).is_some().then(|| value.clone())
 }
 
 /// Returns the number of significant digits.
@@ -284,7 +280,7 @@ fn times_in(scenario: &Value, fields: &[&str]) -> DurationFields {
     places
         .filter(|path| ends_in(path, fields))
         .filter_map(|path| {
-            let time = Duration::parse(at(scenario, &path)?.as_str()?).ok()?;
+            let time = duration(at(scenario, &path)?)?;
             Some((path, time))
         })
         .filter(|(_, time)| *time > Duration::ZERO)
@@ -356,8 +352,7 @@ fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
 
 /// Ends the faults and the load earlier.
 fn phases(scenario: &Value) -> Vec<ShrinkEdit> {
-    let stated = scenario["phases"]["load_until"].as_str();
-    let stated = stated.and_then(|text| Duration::parse(text).ok());
+    let stated = duration(&scenario["phases"]["load_until"]);
     let ends = [10, 100, 500, 1_000, 2_000, 4_000, 8_000, 15_000].map(Duration::millis);
     let is_earlier = |end: &Duration| stated.is_none_or(|stated| *end < stated);
 

@@ -23,7 +23,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub(crate) use candidate::list;
+pub(crate) use candidate::{duration, list};
 pub(crate) use choices::{likely_parts, replay_cost};
 pub(crate) use edits::ChoicesToReset;
 pub use output::text;

@@ -255,10 +255,8 @@ pub fn text(scenario: &Value) -> String {
         let value = &fields[name];
         let value = match (value.as_array(), value.as_object()) {
             (Some(items), _) if items.iter().any(Value::is_object) => {
-                let items = items
-                    .iter()
-                    .map(|item| format!("    {}", format_on_one_line(item)));
-                format!("[\n{}\n  ]", items.collect::<Vec<_>>().join(",\n"))
+                let items = items.iter().map(format_on_one_line).join(",\n    ");
+                format!("[\n    {items}\n  ]")
             }
             (_, Some(members)) if is_long(name, members.len()) => {
                 let members = members.iter();

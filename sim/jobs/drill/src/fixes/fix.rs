@@ -124,22 +124,16 @@ fn describe_effect(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
     let is_slower = before.recovers_clearly_before(after)
         && after.outage().severity().0 > Margin::OUTAGE_NOISE.0;
 
+    let loss = after.describe_loss();
+    let outage = after.describe_outage();
     match advice.worst {
-        HarmKind::Loss if is_slower => format!(
-            "It then {}, but {}.",
-            after.describe_loss(),
-            after.describe_outage()
-        ),
+        HarmKind::Loss if is_slower => format!("It then {loss}, but {outage}."),
         HarmKind::Loss if after.loss() == Some(0) => "Nothing is then lost.".to_owned(),
-        HarmKind::Loss => format!("It then {}.", after.describe_loss()),
+        HarmKind::Loss => format!("It then {loss}."),
         HarmKind::Outage if after.loses_writes() && !before.loses_writes() => {
-            format!(
-                "It then {}, but {}.",
-                after.describe_outage(),
-                after.describe_loss()
-            )
+            format!("It then {outage}, but {loss}.")
         }
-        HarmKind::Outage => format!("It then {}.", after.describe_outage()),
+        HarmKind::Outage => format!("It then {outage}."),
     }
 }
 

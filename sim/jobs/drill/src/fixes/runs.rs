@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use rebound_advice::change::{Change, ChangeId};
 use rebound_advice::rule::HarmKind;
-use rebound_batch::Error;
 use rebound_batch::memo::Memo;
 use rebound_batch::trials::{measure, measure_unexplained};
+use rebound_batch::{Error, unless_refused};
 use rebound_import::changes::variations_of;
 use rebound_import::drill::approximate;
 use rebound_import::variation::Variation;
@@ -233,15 +233,13 @@ impl<'a> AdviceRuns<'a> {
             let settings = &self.rehearsal.settings;
             let mut is_complete = true;
             let note = |measured: MeasuredTrial| is_complete &= measured.runs[0].is_complete();
-            match DrillSample::take(drill, &positions, settings, measure_unexplained, note) {
-                Ok(sample) => {
-                    self.spend(sample.events);
-                    Ok(is_complete.then_some(sample))
-                }
-                // A real server may refuse a setting.
-                Err(Error::Input(_) | Error::Process(_)) => Ok(None),
-                Err(error) => Err(error),
-            }
+            let taken = DrillSample::take(drill, &positions, settings, measure_unexplained, note);
+            // A real server may refuse a setting.
+            let Some(sample) = unless_refused(taken)? else {
+                return Ok(None);
+            };
+            self.spend(sample.events);
+            Ok(is_complete.then_some(sample))
         })
     }
 

@@ -69,13 +69,8 @@ impl SafetyFindings {
         self.costs.iter().find_map(|(case, [before, after])| {
             let (_, value) = case.extreme.as_ref()?;
             let is_grave = after.outage().needs_repair() && !before.outage().needs_repair();
-            is_grave.then(|| {
-                format!(
-                    "With {value}, {} then {}.",
-                    case.drill.name(),
-                    after.describe_outage()
-                )
-            })
+            let drill = case.drill.name();
+            is_grave.then(|| format!("With {value}, {drill} then {}.", after.describe_outage()))
         })
     }
 

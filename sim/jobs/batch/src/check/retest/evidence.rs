@@ -66,6 +66,14 @@ impl RetestEvidence {
         matching.map(|(name, _)| name.clone()).collect()
     }
 
+    /// Marks the findings that seemed gone as not judged, for this `reason`.
+    pub(super) fn doubt_gone_findings(&mut self, reason: String) {
+        for name in self.with_fate(FindingFate::Gone) {
+            self.fates.insert(name, FindingFate::NotJudged);
+        }
+        self.doubt.get_or_insert(reason);
+    }
+
     fn not_judged(kept: BTreeSet<String>, reason: String) -> RetestEvidence {
         let fates = kept.into_iter().map(|name| (name, FindingFate::NotJudged));
         RetestEvidence {
@@ -124,17 +132,11 @@ impl SeedRetest<'_> {
     /// A seed from the other architecture gives another run, so it cannot show that a finding is
     /// gone. A kept test can, because it places its fault at a request.
     pub(crate) fn doubt_foreign_seed(&self, evidence: &mut RetestEvidence) {
-        if self.entry.test.is_some() {
-            return;
+        if self.entry.test.is_none()
+            && let Some(mismatch) = self.entry.architecture_mismatch()
+        {
+            evidence.doubt_gone_findings(mismatch);
         }
-        let Some(mismatch) = self.entry.architecture_mismatch() else {
-            return;
-        };
-
-        for name in evidence.with_fate(FindingFate::Gone) {
-            evidence.fates.insert(name, FindingFate::NotJudged);
-        }
-        evidence.doubt.get_or_insert(mismatch);
     }
 
     /// Returns the checks whose findings the entry has kept. The others only say that a run showed

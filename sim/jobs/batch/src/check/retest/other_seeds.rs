@@ -228,16 +228,9 @@ impl OtherSeedResults {
             return;
         }
 
-        for fate in evidence.fates.values_mut() {
-            if *fate == FindingFate::Gone {
-                *fate = FindingFate::NotJudged;
-            }
-        }
-        let reason = format!(
-            "no other seed had a conclusive run, of {} tried",
-            self.tried
-        );
-        evidence.doubt.get_or_insert(reason);
+        let tried = self.tried;
+        let reason = format!("no other seed had a conclusive run, of {tried} tried");
+        evidence.doubt_gone_findings(reason);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use derive_more::AddAssign;
 use rebound_pool::sinks::metrics::{Metric, RunMetrics};
 use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{CheckId, ClientGroupReport, LatencyAndOutageReport, RunReport};
@@ -39,7 +40,7 @@ struct GroupHarmTally {
 }
 
 /// A sum over runs, some of which may not know their count.
-#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize, AddAssign)]
 #[serde(deny_unknown_fields)]
 struct PartlyKnownSum {
     sum: u64,
@@ -47,7 +48,7 @@ struct PartlyKnownSum {
 }
 
 /// The seeds with a finding of one check in this row or in the baseline. See [`FindingChange`].
-#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize, AddAssign)]
 #[serde(deny_unknown_fields)]
 struct PairedFindingTally {
     before: u64,
@@ -113,19 +114,14 @@ impl HarmTally {
 
         self.grow_to(other.groups.len());
         for (tally, more) in self.groups.iter_mut().zip(&other.groups) {
-            tally.bounced_clients.append(more.bounced_clients);
-            tally.lost_writes.append(more.lost_writes);
-            tally.stale_reads.append(more.stale_reads);
+            tally.bounced_clients += more.bounced_clients;
+            tally.lost_writes += more.lost_writes;
+            tally.stale_reads += more.stale_reads;
             tally.endless.extend(more.endless.iter().cloned());
         }
 
         for (check, more) in &other.findings {
-            let tally = self.findings.entry(check.clone()).or_default();
-            tally.before += more.before;
-            tally.after += more.after;
-            tally.gone += more.gone;
-            tally.new += more.new;
-            tally.not_judged += more.not_judged;
+            *self.findings.entry(check.clone()).or_default() += *more;
         }
     }
 
@@ -236,11 +232,6 @@ impl PartlyKnownSum {
             Some(count) => self.sum += count,
             None => self.unknown_runs += 1,
         }
-    }
-
-    fn append(&mut self, other: PartlyKnownSum) {
-        self.sum += other.sum;
-        self.unknown_runs += other.unknown_runs;
     }
 
     /// Returns the sum, unless it is a zero that some run could not establish.
