@@ -60,8 +60,6 @@ pub struct RedirectReply {
 /// A recorded command of a client that follows redirects, from issue to final reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordedCommand {
-    /// Zero-based index of its line in the recording.
-    pub line: usize,
     /// The client's name.
     pub who: String,
     pub kind: ClientSetupCommands,
@@ -212,6 +210,7 @@ impl RecordedClientTraffic {
             if who == "lab" || who == "admin" || servers.node(who).is_some() {
                 continue;
             }
+            let at = time_from_millis(line.t);
             match &line.event {
                 RecordedEvent::Op { .. } => clients
                     .ops
@@ -219,28 +218,19 @@ impl RecordedClientTraffic {
                 RecordedEvent::Connect { node, .. } => {
                     let node = servers.require(node, index)?;
                     open.insert(who, clients.probes.len());
-                    clients.probes.push(RecordedRawClient::new(
-                        who,
-                        node,
-                        time_from_millis(line.t),
-                    ));
+                    clients.probes.push(RecordedRawClient::new(who, node, at));
                 }
                 // A `probe` line duplicates the client's `tx` and `rx` lines, unless those were
                 // dropped.
                 RecordedEvent::Probe { node, .. } if !with_tx_lines.contains(&who) => {
                     let node = servers.require(node, index)?;
-                    let mut probe = RecordedRawClient::new(who, node, time_from_millis(line.t));
+                    let mut probe = RecordedRawClient::new(who, node, at);
                     read_probe(&mut probe, line, index, servers, reader)?;
                     clients.probes.push(probe);
                 }
                 event => {
                     if let Some(probe) = open.get(who) {
-                        clients.probes[*probe].read_line(
-                            event,
-                            time_from_millis(line.t),
-                            servers,
-                            reader,
-                        );
+                        clients.probes[*probe].read_line(event, at, servers, reader);
                     }
                 }
             }
@@ -287,7 +277,6 @@ fn read_command(
         })
     };
     Ok(RecordedCommand {
-        line: index,
         who: line.who.clone(),
         kind: ClientSetupCommands::of(kind, index)?,
         text: cmd.clone(),

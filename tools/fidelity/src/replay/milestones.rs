@@ -9,6 +9,7 @@
 //! | `… MODE enabled (…)` | a role change from replica to primary |
 //! | `REPLICAOF … enabled (…)` | a role change to replica outside a failover |
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use rebound_engine::{Duration, Time};
@@ -125,40 +126,34 @@ fn logged_milestone(text: &str, in_progress: bool) -> Option<FailoverMilestoneKi
 /// Collects milestones from the model's trace events.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FailoverMilestoneTracker {
-    states: Vec<(Option<Role>, FailoverState)>,
+    states: BTreeMap<NodeId, (Option<Role>, FailoverState)>,
     pub passed_milestones: Vec<FailoverMilestone>,
 }
 
 impl FailoverMilestoneTracker {
     /// Adds the milestone that a server's trace event stands for, if any.
     pub fn observe(&mut self, at: Time, node: NodeId, event: &ServerEvent) {
-        match *event {
+        let (known_role, failover) = self.states.entry(node).or_default();
+        let what = match *event {
             ServerEvent::Failover { state, how, .. } => {
-                self.node_state_mut(node).1 = state;
-                let what = match state {
+                *failover = state;
+                match state {
                     FailoverState::NoFailover => FailoverMilestoneKind::Over(how),
                     FailoverState::WaitForSync => FailoverMilestoneKind::Requested,
                     FailoverState::InProgress => FailoverMilestoneKind::InProgress,
-                };
-                self.passed_milestones
-                    .push(FailoverMilestone { at, node, what });
+                }
             }
             ServerEvent::Role { role, .. } => {
-                let (known_role, failover) = self.node_state_mut(node);
                 let before = known_role.replace(role);
                 // During a failover, its own events are the milestones.
-                let outside_failover = *failover == FailoverState::NoFailover;
-                let what = match (before, role) {
-                    (Some(Role::Replica), Role::Primary) if outside_failover => {
-                        FailoverMilestoneKind::Promoted
-                    }
-                    (Some(Role::Primary), Role::Replica) if outside_failover => {
-                        FailoverMilestoneKind::Demoted
-                    }
+                if *failover != FailoverState::NoFailover {
+                    return;
+                }
+                match (before, role) {
+                    (Some(Role::Replica), Role::Primary) => FailoverMilestoneKind::Promoted,
+                    (Some(Role::Primary), Role::Replica) => FailoverMilestoneKind::Demoted,
                     (_, Role::Primary | Role::Replica) => return,
-                };
-                self.passed_milestones
-                    .push(FailoverMilestone { at, node, what });
+                }
             }
             ServerEvent::Gate { .. }
             | ServerEvent::Released { .. }
@@ -167,40 +162,32 @@ impl FailoverMilestoneTracker {
             | ServerEvent::Process(_)
             | ServerEvent::Repeated { .. }
             | ServerEvent::Published { .. }
-            | ServerEvent::Resync { .. } => {}
-        }
-    }
-
-    fn node_state_mut(&mut self, node: NodeId) -> &mut (Option<Role>, FailoverState) {
-        let index = usize::from(node.0);
-        if index >= self.states.len() {
-            self.states
-                .resize(index + 1, (None, FailoverState::NoFailover));
-        }
-        &mut self.states[index]
+            | ServerEvent::Resync { .. } => return,
+        };
+        self.passed_milestones
+            .push(FailoverMilestone { at, node, what });
     }
 
     /// Forgets a dead node's state, so that its role after a restart does not count as a change.
     pub fn forget(&mut self, node: NodeId) {
-        *self.node_state_mut(node) = (None, FailoverState::NoFailover);
+        self.states.remove(&node);
     }
 }
 
-/// Pairs each recorded milestone with the model's of the same server, kind and ordinal.
-pub fn pairs(
+/// Pairs each recorded milestone's time with that of the model's milestone of the same server, kind
+/// and ordinal.
+pub fn paired_times(
     recorded: &[FailoverMilestone],
     modelled: &[FailoverMilestone],
-) -> Vec<(FailoverMilestone, FailoverMilestone)> {
-    let mut used = vec![false; modelled.len()];
+) -> Vec<(Time, Time)> {
+    let mut unpaired = modelled.to_vec();
     let mut pairs = Vec::new();
     for milestone in recorded {
         let same = |other: &FailoverMilestone| {
             other.node == milestone.node && other.what == milestone.what
         };
-        let found = (0..modelled.len()).find(|index| !used[*index] && same(&modelled[*index]));
-        if let Some(index) = found {
-            used[index] = true;
-            pairs.push((*milestone, modelled[index]));
+        if let Some(index) = unpaired.iter().position(same) {
+            pairs.push((milestone.at, unpaired.remove(index).at));
         }
     }
     pairs

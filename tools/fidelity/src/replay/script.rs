@@ -9,7 +9,6 @@ use rebound_host::server_log::ReplicationLogEvent;
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, FailoverState, NodeId, Role};
 
-use super::calibration::{InferredProxyDelay, ProxyResetModeChange, SigstopInterval};
 use super::command_parser::RecordedCommandParser;
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
@@ -105,7 +104,15 @@ pub struct ScriptStep {
     pub what: ScriptStepKind,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A period in which a process was stopped by `SIGSTOP`.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct SigstopInterval {
+    pub node: NodeId,
+    pub from: Time,
+    pub to: Time,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReplayScript {
     /// The steps in order. The last one is always `End`.
     pub steps: Vec<ScriptStep>,
@@ -126,17 +133,13 @@ impl ReplayScript {
         servers: &NodeTable,
         reader: &mut RecordedCommandParser,
     ) -> Result<ReplayScript, RecordingError> {
-        let mut script = ReplayScript {
-            steps: Vec::new(),
-            lag: Duration::ZERO,
-            unknown: Vec::new(),
-        };
+        let mut script = ReplayScript::default();
 
         // Without `connect` lines, each command is taken to have a connection of its own.
-        let operator = |line: &&RecordingFileLine| line.who == "admin";
-        let connects = recording.iter().filter(operator);
-        let connects = connects.filter(|line| matches!(line.event, RecordedEvent::Connect { .. }));
-        let connects_per_command = connects.count() == 0;
+        let is_operator_connect = |line: &RecordingFileLine| {
+            line.who == "admin" && matches!(line.event, RecordedEvent::Connect { .. })
+        };
+        let connects_per_command = !recording.iter().any(is_operator_connect);
         let mut new_connection = true;
 
         for (index, line) in recording.iter().enumerate() {
@@ -349,20 +352,6 @@ impl ReplayScript {
         stops
     }
 
-    /// Inserts the inferred changes of proxy delays.
-    pub fn delay(&mut self, delays: &[InferredProxyDelay]) {
-        for &InferredProxyDelay { at, node, way, by } in delays {
-            self.insert(at, ScriptAction::Delay(node, way, by));
-        }
-    }
-
-    /// Inserts the inferred periods in which proxies reset connections.
-    pub(crate) fn reject(&mut self, rejections: &[ProxyResetModeChange]) {
-        for ProxyResetModeChange { at, node, begins } in rejections {
-            self.insert(*at, ScriptAction::Reject(*node, *begins));
-        }
-    }
-
     /// Inserts a write and a `WAIT` for each `REPLCONF GETACK` that no recorded command explains.
     pub(crate) fn ask_for_acknowledgements(
         &mut self,
@@ -393,7 +382,8 @@ impl ReplayScript {
         }
     }
 
-    fn insert(&mut self, at: Time, act: ScriptAction) {
+    /// Inserts an action that has no line of its own, after the steps up to `at`.
+    pub(crate) fn insert(&mut self, at: Time, act: ScriptAction) {
         let index = self.steps.partition_point(|step| step.at <= at);
         // `End` stays last.
         let index = index.min(self.steps.len() - 1);
@@ -509,6 +499,7 @@ fn parse_condition(
     index: usize,
     servers: &NodeTable,
 ) -> Result<Option<ScriptWaitCondition>, RecordingError> {
+    use ScriptWaitCondition as Condition;
     let node = servers.require(node, index)?;
 
     // Some recordings repeat the node's name in the condition.
@@ -517,27 +508,18 @@ fn parse_condition(
         _ => what,
     };
 
-    Ok(match what {
-        "waiting-for-sync" => Some(ScriptWaitCondition::Failover(
-            node,
-            FailoverState::WaitForSync,
-        )),
-        "in-progress" | "failover-in-progress" => Some(ScriptWaitCondition::Failover(
-            node,
-            FailoverState::InProgress,
-        )),
-        "no-failover" => Some(ScriptWaitCondition::Failover(
-            node,
-            FailoverState::NoFailover,
-        )),
-        "master" | "primary" => Some(ScriptWaitCondition::Role(node, Role::Primary)),
-        "slave" | "replica" | "is a replica" => {
-            Some(ScriptWaitCondition::Role(node, Role::Replica))
+    Ok(Some(match what {
+        "waiting-for-sync" => Condition::Failover(node, FailoverState::WaitForSync),
+        "in-progress" | "failover-in-progress" => {
+            Condition::Failover(node, FailoverState::InProgress)
         }
-        "linked" => Some(ScriptWaitCondition::Linked(node)),
-        "online" | "replica online" => Some(ScriptWaitCondition::Online(node)),
-        _ => None,
-    })
+        "no-failover" => Condition::Failover(node, FailoverState::NoFailover),
+        "master" | "primary" => Condition::Role(node, Role::Primary),
+        "slave" | "replica" | "is a replica" => Condition::Role(node, Role::Replica),
+        "linked" => Condition::Linked(node),
+        "online" | "replica online" => Condition::Online(node),
+        _ => return Ok(None),
+    }))
 }
 
 impl ScriptStep {

@@ -3,10 +3,11 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{NodeId, Persistence};
 
-use super::{GETACK, SigstopInterval};
+use super::GETACK;
 use crate::recording::node_table::NodeTable;
 use crate::recording::traffic::{connection_openers, proxy_chunks};
 use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, time_from_millis};
+use crate::replay::script::SigstopInterval;
 
 /// The inferred timing of one server.
 #[derive(Clone, Debug, PartialEq, Eq)]

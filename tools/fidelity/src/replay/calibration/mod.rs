@@ -9,6 +9,7 @@ use rebound_engine::{Duration, Time};
 use rebound_host::server_log::ReplicationLogEvent;
 use rebound_sim::valkey::NodeId;
 
+use super::script::{ScriptAction, SigstopInterval};
 use crate::recording::node_table::NodeTable;
 use crate::recording::traffic::{ProxyChunk, proxy_chunks};
 use crate::recording::{ProxyDirection, RecordedEvent, RecordingFileLine, time_from_millis};
@@ -26,26 +27,6 @@ pub struct ProxyTiming {
     pub early: bool,
 }
 
-/// A change in a proxy's delay, inferred from bytes that it forwarded late.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct InferredProxyDelay {
-    pub at: Time,
-    /// The server behind the proxy.
-    pub node: NodeId,
-    pub way: ProxyDirection,
-    /// The extra latency from then on.
-    pub by: Duration,
-}
-
-/// A change in whether a proxy resets connections as soon as they are established.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct ProxyResetModeChange {
-    pub at: Time,
-    /// The server behind the proxy.
-    pub node: NodeId,
-    pub begins: bool,
-}
-
 /// The properties of the recording machine that a replay reproduces.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordingCalibration {
@@ -53,10 +34,9 @@ pub struct RecordingCalibration {
     pub clocks: Vec<InferredServerTiming>,
     /// Indexed by the node behind the proxy.
     pub paths: Vec<ProxyTiming>,
-    /// Delays that no `px_delay` line states.
-    pub delays: Vec<InferredProxyDelay>,
-    /// The periods in which proxies reset connections. The recording has only the single resets.
-    pub rejections: Vec<ProxyResetModeChange>,
+    /// The actions of proxies that the recording only implies: delays that no `px_delay` line
+    /// states, and the starts and ends of the periods in which they reset connections.
+    pub proxy_actions: Vec<(Time, ScriptAction)>,
     /// Each `REPLCONF GETACK` that no recorded `WAIT` explains, with the primary that sent it.
     pub asked: Vec<(Time, NodeId)>,
     /// The periods in which servers loaded a snapshot, by their logs. With a small dataset, a
@@ -79,32 +59,25 @@ impl RecordingCalibration {
         let nodes = || servers.nodes().map(|(id, _)| id);
         let paths = nodes().map(|of| proxy_timing(recording, servers, of));
         let clocks = nodes().map(|of| cron_timing(recording, servers, of, role_change, stops));
-        let rejections = nodes().flat_map(|of| infer_reset_periods(recording, servers, of));
         let asked = nodes().flat_map(|of| unexplained_getacks(recording, servers, of));
+
         let is_stated =
             |line: &RecordingFileLine| matches!(line.event, RecordedEvent::PxDelay { .. });
-        let mut delays = Vec::new();
+        let mut proxy_actions = Vec::new();
         if !recording.iter().any(is_stated) {
-            delays.extend(nodes().flat_map(|of| infer_delays(recording, servers, of)));
+            proxy_actions.extend(nodes().flat_map(|of| infer_delays(recording, servers, of)));
         }
+        proxy_actions.extend(nodes().flat_map(|of| infer_reset_periods(recording, servers, of)));
+
         RecordingCalibration {
             clocks: clocks.collect(),
             paths: paths.collect(),
-            delays,
-            rejections: rejections.collect(),
+            proxy_actions,
             asked: asked.collect(),
             loading: loading_periods(recording, servers),
             sync_delay: sync_delay(recording, servers),
         }
     }
-}
-
-/// A period in which a process was stopped by `SIGSTOP`.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct SigstopInterval {
-    pub node: NodeId,
-    pub from: Time,
-    pub to: Time,
 }
 
 fn proxy_timing(recording: &[RecordingFileLine], servers: &NodeTable, of: NodeId) -> ProxyTiming {
@@ -227,7 +200,7 @@ fn infer_delays(
     recording: &[RecordingFileLine],
     servers: &NodeTable,
     of: NodeId,
-) -> Vec<InferredProxyDelay> {
+) -> Vec<(Time, ScriptAction)> {
     let chunks: Vec<ProxyChunk<'_>> = proxy_chunks(recording, servers, of).collect();
     let holds = proxy_hold_periods(recording, servers, of);
     let mut delays = Vec::new();
@@ -247,12 +220,7 @@ fn infer_delays(
                 let at = previous_arrival.map_or(Time::ZERO, |previous: Time| {
                     previous + Duration(arrival.since(previous).0 / 2)
                 });
-                delays.push(InferredProxyDelay {
-                    at,
-                    node: of,
-                    way,
-                    by: delay,
-                });
+                delays.push((at, ScriptAction::Delay(of, way, delay)));
             }
             previous_delay = delay;
             previous_arrival = Some(arrival);
@@ -267,7 +235,7 @@ fn infer_reset_periods(
     recording: &[RecordingFileLine],
     servers: &NodeTable,
     of: NodeId,
-) -> Vec<ProxyResetModeChange> {
+) -> Vec<(Time, ScriptAction)> {
     let mut rejections = Vec::new();
     let mut was_rejecting = false;
     let mut last = Time::ZERO;
@@ -283,11 +251,8 @@ fn infer_reset_periods(
 
         let at = time_from_millis(line.t);
         if rejects != was_rejecting {
-            rejections.push(ProxyResetModeChange {
-                at: last + Duration(at.since(last).0 / 2),
-                node: of,
-                begins: rejects,
-            });
+            let halfway = last + Duration(at.since(last).0 / 2);
+            rejections.push((halfway, ScriptAction::Reject(of, rejects)));
         }
         was_rejecting = rejects;
         last = at;
@@ -393,21 +358,10 @@ mod tests {
         );
         let servers = NodeTable::of(&recording).expect("two servers");
         let calibration = RecordingCalibration::of(&recording, &servers, Time::ZERO, &[]);
-        let (at, way) = (Time(7_000_000), ProxyDirection::C2s);
-        let node = NodeId(1);
-        let there = InferredProxyDelay {
-            at,
-            node,
-            way,
-            by: Duration::millis(150),
-        };
-        let back = InferredProxyDelay {
-            at: Time::ZERO,
-            way: ProxyDirection::S2c,
-            by: Duration::micros(150_600),
-            ..there
-        };
-        assert_eq!(calibration.delays, [there, back]);
+        let there = ScriptAction::Delay(NodeId(1), ProxyDirection::C2s, Duration::millis(150));
+        let back = ScriptAction::Delay(NodeId(1), ProxyDirection::S2c, Duration::micros(150_600));
+        let expected = [(Time(7_000_000), there), (Time::ZERO, back)];
+        assert_eq!(calibration.proxy_actions, expected);
         assert_eq!(calibration.paths[1].latency, Duration::micros(300));
         assert!(calibration.paths[1].early);
         assert_eq!(calibration.clocks[0].tick, Some(Time(900_000_000)));

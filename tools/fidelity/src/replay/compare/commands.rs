@@ -17,19 +17,21 @@ const WAITED: Duration = Duration::millis(60);
 
 /// The commands that no replay has reproduced yet.
 pub(super) struct UnmatchedCommands {
-    open: Vec<usize>,
-    /// The result of each in the first replay, for the report.
-    first_results: BTreeMap<usize, String>,
+    /// Each command's result in the baseline replay, by the command's index.
+    open: BTreeMap<usize, String>,
 }
 
 impl UnmatchedCommands {
+    /// Collects the supported commands that the baseline replay does not reproduce.
     pub(super) fn new(cx: &CompareContext<'_>) -> UnmatchedCommands {
-        let ops = cx.plan.clients.ops.iter().enumerate();
-        let supported = ops.filter(|(_, op)| op.command.is_ok());
-        UnmatchedCommands {
-            open: supported.map(|(index, _)| index).collect(),
-            first_results: BTreeMap::new(),
+        let mut open = BTreeMap::new();
+        for (index, op) in cx.plan.clients.ops.iter().enumerate() {
+            let model = &cx.run.playback.ops[index];
+            if op.command.is_ok() && !command_agrees(cx, &cx.run, op, model) {
+                open.insert(index, describe_modelled(cx, model));
+            }
         }
+        UnmatchedCommands { open }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -40,11 +42,7 @@ impl UnmatchedCommands {
     pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &TimeAlignedReplay) {
         let ops = &cx.plan.clients.ops;
         self.open
-            .retain(|index| !command_agrees(cx, run, &ops[*index], &run.playback.ops[*index]));
-        for index in &self.open {
-            let text = || describe_modelled(cx, &run.playback.ops[*index]);
-            self.first_results.entry(*index).or_insert_with(text);
-        }
+            .retain(|index, _| !command_agrees(cx, run, &ops[*index], &run.playback.ops[*index]));
     }
 
     /// Returns one observation for each group of clients whose names differ only in a number.
@@ -62,11 +60,11 @@ impl UnmatchedCommands {
                 ConformanceCheckBuilder::new(what)
             });
             builder.compared += 1;
-            if self.open.contains(&index) {
+            if let Some(model) = self.open.get(&index) {
                 let start = cx.plan.servers.name(op.start);
                 let way = describe_recorded(cx, op);
                 let recorded = format!("{} {} at {start}: {way}", op.who, op.text);
-                builder.add_mismatch(op.issued, recorded, self.first_results[&index].clone());
+                builder.add_mismatch(op.issued, recorded, model.clone());
             }
         }
 

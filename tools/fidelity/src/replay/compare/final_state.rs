@@ -66,10 +66,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
     let mut recorded_ids: Vec<String> = Vec::new();
     let mut model_ids: Vec<ReplId> = vec![playback.first_replid];
     for (NodeId(index), member) in plan.servers.nodes() {
-        let Some((_, state)) = states::recorded_states(cx.recording, &member.name)
-            .last()
-            .copied()
-        else {
+        let Some((_, state)) = states::recorded_states(cx.recording, &member.name).pop() else {
             continue;
         };
         let ending = &playback.final_states[usize::from(index)];
@@ -151,7 +148,7 @@ fn compare_offsets(
 
 /// Returns the offset in the reply to the `ROLE` command on `line`.
 fn reported_offset(cx: &CompareContext<'_>, line: usize) -> Option<String> {
-    let (_, reply) = operator::reply_after(cx.recording, line)?;
+    let reply = operator::reply_after(cx.recording, line)?;
     let index = match reply.get(0)?.as_str()? {
         "$master" => 1,
         _ => 4,

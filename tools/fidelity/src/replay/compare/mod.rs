@@ -100,8 +100,6 @@ pub(crate) fn replay_and_compare(
 
     let mut commands = commands::UnmatchedCommands::new(&cx);
     let mut probes = probes::UnmatchedRawReplies::new(&cx);
-    commands.remove_matches(&cx, &cx.run);
-    probes.remove_matches(&cx, &cx.run);
     let mut servers = compare_servers(&cx, &cx.run);
 
     // Replay with shifted clients for as long as something is unmatched.
@@ -181,8 +179,9 @@ fn read_plan(
         role_change,
         &script.sigstop_intervals(),
     );
-    script.delay(&calibration.delays);
-    script.reject(&calibration.rejections);
+    for (at, action) in &calibration.proxy_actions {
+        script.insert(*at, action.clone());
+    }
     script.ask_for_acknowledgements(&calibration.asked, &mut reader);
     // Compaction may have dropped the writes that the failover waited for, so one stands in.
     if recording.iter().any(has_dropped_commands)
@@ -209,7 +208,7 @@ fn first_role_change(recording: &[RecordingFileLine], script: &ReplayScript) -> 
         Some(ScriptAction::Command { text, .. }) => {
             let moves = text.starts_with("FAILOVER") || text.starts_with("REPLICAOF");
             let reply = operator::reply_after(recording, step.line);
-            moves && reply.is_some_and(|(_, reply)| reply == "+OK")
+            moves && reply.is_some_and(|reply| reply == "+OK")
         }
         _ => false,
     });
@@ -232,12 +231,7 @@ fn play_aligned(
     let steps = plan.script.steps.iter().zip(&playback.steps);
     let done = steps.filter(|(step, _)| step.act().is_some());
     let mut knots: Vec<(Time, Time)> = done.map(|(step, at)| (step.at, *at)).collect();
-    let pairs = milestones::pairs(milestones, &playback.milestones);
-    knots.extend(
-        pairs
-            .iter()
-            .map(|(recorded, model)| (recorded.at, model.at)),
-    );
+    knots.extend(milestones::paired_times(milestones, &playback.milestones));
     TimeAlignedReplay {
         time_map: RecordedToModelTimeMap::from_knots(knots),
         playback,

@@ -1,17 +1,16 @@
 //! Compares a recording with its replay on admin command replies and on awaited server states.
 
 use rebound_conform::agreement::ComparedAspect;
-use rebound_engine::Time;
 use serde_json::Value;
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
 use crate::agreement::not_compared_reason;
-use crate::recording::{RecordedEvent, RecordingFileLine, time_from_millis};
+use crate::recording::{RecordedEvent, RecordingFileLine};
 use crate::replay::replies;
 use crate::replay::script::{ScriptAction, ScriptStepKind};
 
 /// Returns the reply to the operator's command on the line at `index`.
-pub(super) fn reply_after(recording: &[RecordingFileLine], index: usize) -> Option<(Time, &Value)> {
+pub(super) fn reply_after(recording: &[RecordingFileLine], index: usize) -> Option<&Value> {
     let after = recording[index + 1..].iter();
     let mut after = after.filter(|line| line.who == "admin");
     let next = after.find(|line| {
@@ -23,7 +22,7 @@ pub(super) fn reply_after(recording: &[RecordingFileLine], index: usize) -> Opti
     let RecordedEvent::Rx { reply, .. } = &next.event else {
         return None;
     };
-    Some((time_from_millis(next.t), reply))
+    Some(reply)
 }
 
 /// Compares the reply to each admin command, and checks that each wait of the script ended.
@@ -41,14 +40,13 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
                 ..
             }) => {
                 let recorded = reply_after(cx.recording, step.line);
-                let recorded =
-                    recorded.map(|(_, reply)| replies::recorded(reply, text, &plan.servers));
-                let model = run.playback.operator[index].as_ref();
+                let recorded = recorded.map(|reply| replies::recorded(reply, text, &plan.servers));
+                let model = run.playback.operator[index].as_deref();
                 replies.compare_texts(
                     step.at,
                     &format!("{text}: "),
                     recorded.as_deref().unwrap_or("no reply"),
-                    model.map_or("no reply", |(_, reply)| reply),
+                    model.unwrap_or("no reply"),
                 );
             }
             ScriptStepKind::Do(ScriptAction::Command {

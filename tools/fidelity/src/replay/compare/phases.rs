@@ -78,12 +78,10 @@ fn phases(milestones: &[FailoverMilestone], node: NodeId) -> Vec<TimedFailoverPh
     let mut phase_start: Option<FailoverMilestone> = None;
     for milestone in of_node(milestones, node) {
         if let Some(start) = phase_start {
-            let name = match start.what {
-                FailoverMilestoneKind::Requested => "waiting for sync",
-                FailoverMilestoneKind::InProgress
-                | FailoverMilestoneKind::Over(_)
-                | FailoverMilestoneKind::Promoted
-                | FailoverMilestoneKind::Demoted => "failover in progress",
+            let name = if start.what == FailoverMilestoneKind::Requested {
+                "waiting for sync"
+            } else {
+                "failover in progress"
             };
             let from = start.at;
             let length = milestone.at.since(from);

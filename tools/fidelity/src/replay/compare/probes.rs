@@ -16,21 +16,23 @@ use crate::replay::playback::RawClientReplies;
 /// The facts that no replay has reproduced yet, as (probe, index of the reply). The index after the
 /// last reply stands for the way the connection ended.
 pub(super) struct UnmatchedRawReplies {
-    open: Vec<(usize, usize)>,
-    first_results: BTreeMap<(usize, usize), String>,
+    /// Each fact's result in the baseline replay.
+    open: BTreeMap<(usize, usize), String>,
 }
 
 impl UnmatchedRawReplies {
+    /// Collects the facts that the baseline replay does not reproduce.
     pub(super) fn new(cx: &CompareContext<'_>) -> UnmatchedRawReplies {
-        let probes = cx.plan.clients.probes.iter().enumerate();
-        let facts = probes.flat_map(|(index, probe)| {
-            let end = probe.cut_short.is_none();
-            (0..probe.received.len() + usize::from(end)).map(move |fact| (index, fact))
-        });
-        UnmatchedRawReplies {
-            open: facts.collect(),
-            first_results: BTreeMap::new(),
+        let mut open = BTreeMap::new();
+        for (index, probe) in cx.plan.clients.probes.iter().enumerate() {
+            let model = &cx.run.playback.probes[index];
+            for fact in 0..count_facts(probe) {
+                if !probe_item_agrees(cx, &cx.run, probe, model, fact) {
+                    open.insert((index, fact), describe_modelled(probe, model, fact));
+                }
+            }
         }
+        UnmatchedRawReplies { open }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -39,17 +41,10 @@ impl UnmatchedRawReplies {
 
     /// Removes the facts that `run` reproduces.
     pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &TimeAlignedReplay) {
-        self.open.retain(|(index, fact)| {
+        self.open.retain(|(index, fact), _| {
             let probe = &cx.plan.clients.probes[*index];
             !probe_item_agrees(cx, run, probe, &run.playback.probes[*index], *fact)
         });
-        for (index, fact) in &self.open {
-            let probe = &cx.plan.clients.probes[*index];
-            let text = || describe_modelled(probe, &run.playback.probes[*index], *fact);
-            self.first_results
-                .entry((*index, *fact))
-                .or_insert_with(text);
-        }
     }
 
     /// Returns one observation for each probe, and one for each part of it that was skipped.
@@ -58,15 +53,14 @@ impl UnmatchedRawReplies {
         for (index, probe) in cx.plan.clients.probes.iter().enumerate() {
             let name = cx.plan.servers.name(probe.node);
             let what = format!("{} at {name}: replies", probe.who);
-            let ended = usize::from(probe.cut_short.is_none());
             let mut builder = ConformanceCheckBuilder::new(what.clone());
-            builder.compared = (probe.received.len() + ended) as u32;
-            for (_, fact) in self.open.iter().filter(|(of, _)| *of == index) {
+            builder.compared = count_facts(probe) as u32;
+            for ((_, fact), model) in self.open.iter().filter(|((of, _), _)| *of == index) {
                 let at = probe.received.get(*fact).or(probe.received.last());
                 builder.add_mismatch(
                     at.map_or(probe.opened_at, |received| received.at),
                     describe_recorded(probe, *fact),
-                    self.first_results[&(index, *fact)].clone(),
+                    model.clone(),
                 );
             }
             observations.push(builder.finish());
@@ -78,6 +72,11 @@ impl UnmatchedRawReplies {
         }
         observations
     }
+}
+
+/// Counts the items that a probe received, and the end of its connection if that is compared.
+fn count_facts(probe: &RecordedRawClient) -> usize {
+    probe.received.len() + usize::from(probe.cut_short.is_none())
 }
 
 /// Returns the model's item for the probe's item at index `fact`. Replies and Pub/Sub messages are

@@ -49,7 +49,7 @@ pub struct RawClientReplies {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum ScheduledClientAction {
     /// Sends a command to this node.
-    Issue(usize, u16),
+    Issue(usize, NodeId),
     /// Opens a probe's connection.
     Connect(usize),
     /// Sends a probe's next command.
@@ -113,22 +113,16 @@ impl<'a> ClientReplayer<'a> {
                     RedirectResendTiming::Late => op.issued_late(),
                 };
                 let at = clients.to_model_time(issued);
-                clients
-                    .tasks
-                    .insert((at, ScheduledClientAction::Issue(index, op.start.0)));
+                clients.schedule(at, ScheduledClientAction::Issue(index, op.start));
             }
         }
 
         for (index, probe) in plan.clients.probes.iter().enumerate() {
             let at = clients.to_model_time(probe.opened_at);
-            clients
-                .tasks
-                .insert((at, ScheduledClientAction::Connect(index)));
+            clients.schedule(at, ScheduledClientAction::Connect(index));
             if let Some(left) = probe.left {
                 let at = clients.to_model_time(left).max(at);
-                clients
-                    .tasks
-                    .insert((at, ScheduledClientAction::Leave(index)));
+                clients.schedule(at, ScheduledClientAction::Leave(index));
             }
         }
 
@@ -139,6 +133,10 @@ impl<'a> ClientReplayer<'a> {
     fn to_model_time(&self, recorded: Time) -> Time {
         let at = self.time_map.to_model_time(recorded).0;
         Time(at.saturating_add_signed(self.shift.by))
+    }
+
+    fn schedule(&mut self, at: Time, action: ScheduledClientAction) {
+        self.tasks.insert((at, action));
     }
 
     pub(super) fn next_due(&self) -> Time {
@@ -153,7 +151,7 @@ impl<'a> ClientReplayer<'a> {
             }
             self.tasks.remove(&(at, task));
             match task {
-                ScheduledClientAction::Issue(op, node) => self.issue(op, NodeId(node), harness),
+                ScheduledClientAction::Issue(op, node) => self.issue(op, node, harness),
                 ScheduledClientAction::Connect(probe) => {
                     let planned = &self.plan.clients.probes[probe];
                     let client = harness.try_connect(planned.node);
@@ -202,23 +200,19 @@ impl<'a> ClientReplayer<'a> {
     fn retry_elsewhere(&mut self, index: usize, node: NodeId, now: Time) {
         self.ops[index].failures += 1;
         let to = self.plan.servers.next_node(node);
-        self.tasks.insert((
-            now + AFTER_FAILURE,
-            ScheduledClientAction::Issue(index, to.0),
-        ));
+        self.schedule(now + AFTER_FAILURE, ScheduledClientAction::Issue(index, to));
     }
 
     /// Schedules a probe's next command, once it has as many replies as it had at that point of the
     /// recording.
     fn schedule_next(&mut self, index: usize, now: Time) {
         let state = &self.probe_states[index];
-        let next = self.plan.clients.probes[index]
-            .requests
-            .get(state.sent_count);
-        if let Some(send) = next.filter(|send| send.after <= state.answers) {
+        let requests = &self.plan.clients.probes[index].requests;
+        if let Some(send) = requests.get(state.sent_count)
+            && send.after <= state.answers
+        {
             let at = self.to_model_time(send.at).max(now);
-            self.tasks
-                .insert((at, ScheduledClientAction::SendNext(index)));
+            self.schedule(at, ScheduledClientAction::SendNext(index));
         }
     }
 
@@ -304,10 +298,7 @@ impl<'a> ClientReplayer<'a> {
                     });
                     let max_redirects = MAX_REDIRECTS + 4 * op.count.min(MAX_PLAUSIBLE_REDIRECTS);
                     if received.redirects.len() < max_redirects as usize {
-                        self.tasks.insert((
-                            harness.now + pace,
-                            ScheduledClientAction::Issue(index, to.0),
-                        ));
+                        self.schedule(harness.now + pace, ScheduledClientAction::Issue(index, to));
                     }
                 }
                 None => received.answer = Some((node, harness.now, text)),
@@ -328,9 +319,7 @@ impl<'a> ClientReplayer<'a> {
             if answers {
                 let state = &mut self.probe_states[index];
                 state.answers += 1;
-                let next = self.plan.clients.probes[index]
-                    .requests
-                    .get(state.sent_count);
+                let next = requests.get(state.sent_count);
                 // A command that did not wait for this reply is scheduled already.
                 if next.is_some_and(|send| send.after == state.answers) {
                     self.schedule_next(index, now);

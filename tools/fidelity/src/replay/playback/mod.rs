@@ -73,8 +73,8 @@ pub struct RecordingReplayResult {
     pub steps: Vec<Time>,
     /// Indices of the steps whose wait timed out.
     pub timed_out: Vec<usize>,
-    /// For each step, the operator's reply and its time.
-    pub operator: Vec<Option<(Time, String)>>,
+    /// For each step, the reply to its operator command.
+    pub operator: Vec<Option<String>>,
     /// For each operator command, the replication offset of its target.
     pub offsets: Vec<Option<u64>>,
     pub milestones: Vec<FailoverMilestone>,

@@ -32,7 +32,7 @@ pub(super) struct ScriptReplayer<'a> {
     is_finished: bool,
     pub(super) step_times: Vec<Time>,
     pub(super) timed_out: Vec<usize>,
-    pub(super) answers: Vec<Option<(Time, String)>>,
+    pub(super) answers: Vec<Option<String>>,
     pub(super) offsets: Vec<Option<u64>>,
     pub(super) first_replid: ReplId,
 }
@@ -264,10 +264,7 @@ impl<'a> ScriptReplayer<'a> {
         // Close the previous connection, unless a reply on it is still awaited.
         if new_connection
             && let Some(client) = self.operator.take()
-            && !self
-                .awaited_replies
-                .iter()
-                .any(|(other, _)| *other == client)
+            && self.oldest_awaited(client).is_none()
         {
             harness.hang_up(client);
         }
@@ -281,30 +278,30 @@ impl<'a> ScriptReplayer<'a> {
                 self.awaited_replies.push((client, self.next_step));
                 harness.settle();
             }
-            None => self.answers[self.next_step] = Some((harness.now, "no connection".to_owned())),
+            None => self.answers[self.next_step] = Some("no connection".to_owned()),
         }
+    }
+
+    /// Returns the index in `awaited_replies` of a connection's oldest unanswered command.
+    fn oldest_awaited(&self, client: ClientHandle) -> Option<usize> {
+        let mut awaited = self.awaited_replies.iter();
+        awaited.position(|(other, _)| *other == client)
     }
 
     /// Handles the replies on the operator's connections.
     pub(super) fn receive(&mut self, harness: &mut Harness, readable: &[ClientHandle]) {
         for client in readable {
-            if !self
-                .awaited_replies
-                .iter()
-                .any(|(other, _)| other == client)
-            {
+            if self.oldest_awaited(*client).is_none() {
                 continue;
             }
             for reply in harness.replies(*client) {
-                let index = self
-                    .awaited_replies
-                    .iter()
-                    .position(|(other, _)| other == client);
-                let Some(index) = index else { break };
+                let Some(index) = self.oldest_awaited(*client) else {
+                    break;
+                };
                 let (_, step) = self.awaited_replies.remove(index);
                 let text =
                     replies::format_model_reply(&reply, &self.plan.reader, &self.plan.servers);
-                self.answers[step] = Some((harness.now, text));
+                self.answers[step] = Some(text);
             }
         }
     }
