@@ -197,30 +197,26 @@ impl LiveClients {
                     }
                 }
                 Effect::WakeAt(at) => self.wake_at(id, at, Input::Wake),
-                Effect::Note(event) => self.trace_event(id, now, Event::Client(id, event), last),
+                Effect::Note(event) => self.trace_event(id, now, event, last),
             }
         }
     }
 
-    fn trace_event(&self, id: ClientId, now: Time, event: Event, last: Option<&Resp>) {
+    fn trace_event(&self, id: ClientId, now: Time, event: ClientEvent, last: Option<&Resp>) {
         let shared = &mut *self.shared.borrow_mut();
-        if let Event::Client(_, ClientEvent::Issued { .. }) = event {
+        if let ClientEvent::Issued { .. } = event {
             shared.open += 1;
-        } else if let Event::Client(
-            _,
-            ClientEvent::Ended {
-                outcome, writes, ..
-            },
-        ) = event
+        } else if let ClientEvent::Ended {
+            outcome, writes, ..
+        } = event
         {
             shared.open -= 1;
             if outcome == CommandOutcome::Served {
                 shared.lost_writes.served(now, writes);
             }
         }
-        let policy = &self.context.plan.groups[shared.ports[id.0 as usize].group].policy;
-        shared.ops.observe(&self.context, policy, now, &event, last);
-        self.context.record(now, event);
+        shared.ops.observe(&self.context, id, now, event, last);
+        self.context.record(now, Event::Client(id, event));
     }
 
     /// Starts a task that connects to `addr`, and registers the connection in the client's slot.
@@ -447,7 +443,7 @@ async fn connect(
     let _ = stream.set_nodelay(true);
 
     // Register the connection, so that a fault can reset it.
-    let held = context.paths.open(from, to);
+    let reset = context.paths.open((from, to));
     let conn = conn_id(number);
     let event = Event::Net(TcpEvent::Connected { conn, from, to });
     context.record(context.now(), event);
@@ -480,12 +476,11 @@ async fn connect(
     let receiving = async { tokio::join!(read, decode) };
     let reason = tokio::select! {
         biased;
-        () = held.reset.notified() => CloseReason::Reset,
+        () = reset.notified() => CloseReason::Reset,
         _ = receiving => CloseReason::Fin,
         // The client has dropped the connection, or a write has failed.
         _ = sending => CloseReason::Reset,
     };
-    drop(held);
 
     if reason == CloseReason::Reset {
         // With a linger time of zero, closing the socket sends RST instead of FIN.

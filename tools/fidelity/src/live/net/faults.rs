@@ -1,7 +1,7 @@
 //! The network faults that are currently active between hosts. Every relay consults them.
 
 use std::cell::{Cell, RefCell};
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 use std::time;
 
 use rebound_engine::{Distribution, Duration};
@@ -16,9 +16,9 @@ struct ActiveNetworkFault {
 }
 
 struct ResettableConnection {
-    number: u64,
     ends: (HostId, HostId),
-    reset: Rc<Notify>,
+    /// Dangling once the connection has ended.
+    reset: Weak<Notify>,
 }
 
 /// The active faults and the open connections of all paths.
@@ -31,41 +31,20 @@ pub struct LiveNetworkFaults {
     changed: Notify,
 }
 
-/// Keeps a connection registered, so that it can be reset, until this is dropped.
-pub struct ResetRegistrationGuard<'a> {
-    paths: &'a LiveNetworkFaults,
-    number: u64,
-    /// Notified when the connection is reset.
-    pub reset: Rc<Notify>,
-}
-
-impl Drop for ResetRegistrationGuard<'_> {
-    fn drop(&mut self) {
-        self.paths
-            .links
-            .borrow_mut()
-            .retain(|link| link.number != self.number);
-    }
-}
-
 /// Converts a model duration to a wall-clock duration.
 pub(crate) fn to_wall_duration(span: Duration) -> time::Duration {
     time::Duration::from_nanos(span.as_nanos())
 }
 
 impl LiveNetworkFaults {
-    fn number(&self) -> u64 {
-        self.next_id.set(self.next_id.get() + 1);
-        self.next_id.get()
-    }
-
     /// Starts a fault on some paths, and returns its number for [`LiveNetworkFaults::remove_fault`].
-    pub fn add_fault(&self, paths: Vec<(HostId, HostId)>, what: PathFault) -> u64 {
-        let number = self.number();
+    pub fn add_fault(&self, paths: Vec<(HostId, HostId)>, fault: PathFault) -> u64 {
+        let number = self.next_id.get() + 1;
+        self.next_id.set(number);
         self.faults.borrow_mut().push(ActiveNetworkFault {
             number,
             paths,
-            fault: what,
+            fault,
         });
         self.changed.notify_waiters();
         number
@@ -114,26 +93,23 @@ impl LiveNetworkFaults {
     /// Resets the open connections on these paths.
     pub fn reset(&self, paths: &[(HostId, HostId)]) {
         for link in self.links.borrow().iter() {
-            if paths.contains(&link.ends) {
-                link.reset.notify_one();
+            if paths.contains(&link.ends)
+                && let Some(reset) = link.reset.upgrade()
+            {
+                reset.notify_one();
             }
         }
     }
 
-    /// Registers an open connection.
-    pub fn open(&self, from: HostId, to: HostId) -> ResetRegistrationGuard<'_> {
-        let number = self.number();
-        let reset = Rc::new(Notify::new());
-        self.links.borrow_mut().push(ResettableConnection {
-            number,
-            ends: (from, to),
-            reset: reset.clone(),
-        });
-        ResetRegistrationGuard {
-            paths: self,
-            number,
-            reset,
-        }
+    /// Registers an open connection until the result is dropped. A reset notifies the result.
+    pub fn open(&self, ends: (HostId, HostId)) -> Rc<Notify> {
+        let mut links = self.links.borrow_mut();
+        links.retain(|link| link.reset.strong_count() > 0);
+
+        let notify = Rc::new(Notify::new());
+        let reset = Rc::downgrade(&notify);
+        links.push(ResettableConnection { ends, reset });
+        notify
     }
 
     /// Returns whether a clog holds arriving data.

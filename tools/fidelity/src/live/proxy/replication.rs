@@ -175,11 +175,11 @@ async fn forward_connection(
         recorded_as: Some(proxy_name.clone()),
         port: context.node(link.to).ports.own,
     };
-    let held = context.paths.open(route.ends.0, route.ends.1);
+    let reset_by_fault = context.paths.open(route.ends);
     await_replies(link.triggered.take()).await;
     let reset = async {
         tokio::select! {
-            () = held.reset.notified() => {}
+            () = reset_by_fault.notified() => {}
             () = link.sender_killed.notified() => {}
         }
     };

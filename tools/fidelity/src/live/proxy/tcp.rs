@@ -73,9 +73,8 @@ pub(crate) async fn forward_connection(
     link: ProxyConnectionParams,
     near: TcpStream,
 ) {
-    let held = context.paths.open(link.ends.0, link.ends.1);
-    let reset = async { held.reset.notified().await };
-    relay_connection(&context, &link, near, reset, forward_lane).await;
+    let reset = context.paths.open(link.ends);
+    relay_connection(&context, &link, near, reset.notified(), forward_lane).await;
 }
 
 /// Connects to the process behind the proxy and runs `forward_lane` for each direction, until one
