@@ -7,10 +7,7 @@ use rebound_conform::agreement::{
 };
 
 /// Returns an observation that was skipped, with the reason.
-pub(crate) fn not_compared_reason(
-    what: impl Into<String>,
-    why: impl Into<String>,
-) -> ComparedAspect {
+pub fn not_compared_reason(what: impl Into<String>, why: impl Into<String>) -> ComparedAspect {
     ComparedAspect {
         what: what.into(),
         compared: 0,

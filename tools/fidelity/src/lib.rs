@@ -18,7 +18,7 @@ mod observe;
 pub mod recording;
 mod replay;
 
-pub use agreement::{agreement_table, agreement_title, format_observations};
+pub use agreement::{agreement_table, agreement_title, format_observations, not_compared_reason};
 pub use dispatch::compare_recording;
 pub use observe::envelope::ReferenceModelRuns;
 pub use observe::findings::{LiveFindings, check_live_support, run_checks};

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Instant;
 
+use itertools::Itertools;
 use rebound_engine::{CompactSort, Time};
 use rebound_net::HostId;
 use rebound_sim::scenario::{Plan, StepTiming, Trigger};
@@ -192,8 +193,7 @@ impl LiveRunState {
     /// Returns the last lines of every node's log, for error messages.
     pub(crate) fn log_tails(&self) -> String {
         let tail = |node: &LiveNode| node.server.borrow().log_tail();
-        let tails: Vec<_> = self.nodes.iter().map(tail).collect();
-        tails.join("\n")
+        self.nodes.iter().map(tail).join("\n")
     }
 
     /// Records a named position in the script.

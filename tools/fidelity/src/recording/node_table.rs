@@ -1,5 +1,6 @@
 //! The table of a recording's servers, by name and by port.
 
+use itertools::Itertools;
 use rebound_sim::scenario::{quoted, truncate};
 use rebound_sim::valkey::{AddressBook, NodeId};
 
@@ -113,15 +114,10 @@ impl NodeTable {
     /// Fails if no such server was started.
     pub fn require(&self, name: &str, index: usize) -> Result<NodeId, RecordingError> {
         self.node(name).ok_or_else(|| {
-            let names: Vec<&str> = self.servers.iter().map(|m| m.name.as_str()).collect();
-            RecordingError::at(
-                index,
-                format!("the server {}", quoted(name)),
-                format!(
-                    "one that was started: {}",
-                    truncate(&names.join(", "), MAX_NAMES_LENGTH)
-                ),
-            )
+            let names = self.servers.iter().map(|server| &server.name).join(", ");
+            let names = truncate(&names, MAX_NAMES_LENGTH);
+            let found = format!("the server {}", quoted(name));
+            RecordingError::at(index, found, format!("one that was started: {names}"))
         })
     }
 
@@ -187,8 +183,7 @@ impl NodeTable {
                 Some((node, _)) => format!("{}'s own port", self.name(node)),
             }
         };
-        let words: Vec<String> = text.split(' ').map(named).collect();
-        words.join(" ")
+        text.split(' ').map(named).join(" ")
     }
 }
 

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use rebound_sim::valkey::codec::{self, GET_SCRIPT, SET_SCRIPT};
 use rebound_sim::valkey::{AddressBook, Command, Script, WriteId, shard_channel};
 
 /// Collapses each run of white space to one space.
 fn on_one_line(text: &str) -> String {
-    let words: Vec<&str> = text.split_ascii_whitespace().collect();
-    words.join(" ")
+    text.split_ascii_whitespace().join(" ")
 }
 
 /// Parses the commands of one recording, and numbers their keys, channels and writes.

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use flate2::read::MultiGzDecoder;
 use rebound_batch::files::{are_same, is_special, read_json_text, read_json_text_from};
-use rebound_conform::agreement::{ComparedAspect, ConformanceOutcome, ModelAgreement};
+use rebound_conform::agreement::ModelAgreement;
 use rebound_conform::report::{ConformResults, ConformRun};
 use rebound_fidelity::recording::{RecordedEvent, RecordingFileLine};
-use rebound_fidelity::{cluster, compare_recording, parse};
+use rebound_fidelity::{cluster, compare_recording, not_compared_reason, parse};
 use rebound_sim::scenario::{escape, quoted, version_named};
 use rebound_sim::valkey::Behaviour;
 
@@ -121,11 +121,6 @@ impl ClusterRecordingGroup {
 /// Returns the entry for a file that cannot be compared.
 fn unreadable_entry(file: &Path, why: String) -> ConformRun {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
-    let row = ComparedAspect {
-        what: "the file".to_owned(),
-        compared: 0,
-        outcome: ConformanceOutcome::NotCompared { why: escape(&why) },
-    };
     ConformRun::new(
         file,
         ModelAgreement {
@@ -135,7 +130,7 @@ fn unreadable_entry(file: &Path, why: String) -> ConformRun {
             scenario: "no".to_owned(),
             variant: "comparison".to_owned(),
             n: 0,
-            observations: vec![row],
+            observations: vec![not_compared_reason("the file", escape(&why))],
         },
     )
 }

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
 use rebound_conform::agreement::{
     ComparedAspect, ModelVsRecordingMismatch, compared_aspect, mismatch_at,
 };
@@ -57,16 +58,14 @@ pub fn compare_distributions(
 ) -> Vec<ComparedAspect> {
     let model: Vec<_> = model.iter().map(IndexedClusterHistory::of).collect();
     let recorded: Vec<_> = recorded.iter().map(IndexedClusterHistory::of).collect();
-    let describe = |mut observation: ComparedAspect| {
-        observation.what = format!("{} recordings: {}", recorded.len(), observation.what);
-        observation
-    };
-    [
+    let mut aspects = vec![
         compare_delays(&recorded, &model),
         compare_frequencies(&recorded, &model),
-    ]
-    .map(describe)
-    .into()
+    ];
+    for aspect in &mut aspects {
+        aspect.what = format!("{} recordings: {}", recorded.len(), aspect.what);
+    }
+    aspects
 }
 
 /// A history with its milestones indexed by description.
@@ -376,13 +375,8 @@ fn compare_value(
 }
 
 fn compare_owners(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
-    let owners = |run: &IndexedClusterHistory<'_>| {
-        run.history
-            .describe_final_owners()
-            .into_iter()
-            .collect::<Vec<_>>()
-            .join(", ")
-    };
+    let owners =
+        |run: &IndexedClusterHistory<'_>| run.history.describe_final_owners().iter().join(", ");
     let winners = |run: &IndexedClusterHistory<'_>| run.history.describe_winners();
     let runs = || recorded.iter();
     let owners = runs().filter_map(|run| compare_value("", run, model, owners));
@@ -394,10 +388,9 @@ fn compare_owners(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> Compared
 fn compare_replies(recorded: IndexedRuns<'_>, model: IndexedRuns<'_>) -> ComparedAspect {
     let replies = |run: &IndexedClusterHistory<'_>| {
         let replies = run.history.replies.iter();
-        let replies: Vec<_> = replies
+        replies
             .map(|(node, reply)| format!("{node}: {reply}"))
-            .collect();
-        replies.join(", ")
+            .join(", ")
     };
     let runs = recorded.iter();
     let differences = runs.filter_map(|run| compare_value("", run, model, replies));

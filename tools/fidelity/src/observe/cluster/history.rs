@@ -179,6 +179,10 @@ impl ClusterNodeEvent {
 }
 
 impl ClusterHistory {
+    pub(super) fn add_milestone(&mut self, at: Millis, node: String, what: ClusterMilestoneKind) {
+        self.milestones.push(ClusterNodeEvent { at, node, what });
+    }
+
     /// Sorts the milestones, which come from several sources, and drops those that repeat a state
     /// which the node already had.
     pub(super) fn normalize(&mut self) {
@@ -301,14 +305,13 @@ impl ClusterHistory {
 
     /// Returns the epochs in which votes were requested.
     fn election_epochs(&self) -> BTreeSet<u64> {
-        let asked = self.milestones.iter().filter_map(|milestone| {
+        let mut epochs = BTreeSet::new();
+        for milestone in &self.milestones {
             if let ClusterMilestoneKind::Asks(epoch) = milestone.what {
-                Some(epoch)
-            } else {
-                None
+                epochs.insert(epoch);
             }
-        });
-        asked.collect()
+        }
+        epochs
     }
 
     /// Describes each node's final view of the slots that changed owner.

@@ -6,7 +6,7 @@ use rebound_engine::CompactSort;
 use rebound_host::server_log::{ClusterLogEvent, NodeLogEvent, NodeMention, ReplicationLogEvent};
 use rebound_sim::valkey::{CannotFailOver, HashSlot};
 
-use super::history::{ClusterHistory, ClusterMilestoneKind, ClusterNodeEvent, ShardWriteTimes};
+use super::history::{ClusterHistory, ClusterMilestoneKind, ShardWriteTimes};
 use crate::observe::statistics::Millis;
 use crate::recording::{
     ClusterNodesEntry, FailedCommandAttempt, RecordedEvent, RecordedRedirect, RecordingFileLine,
@@ -121,13 +121,7 @@ impl ClusterHistory {
         for line in recording {
             let at = line.t - since;
             let node = name_of(&line.who);
-            let mut record = |what| {
-                history.milestones.push(ClusterNodeEvent {
-                    at,
-                    node: node.clone(),
-                    what,
-                });
-            };
+            let mut record = |what| history.add_milestone(at, node.clone(), what);
             #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
             match &line.event {
                 RecordedEvent::Log { line: text } if at > -CLOCK_SKEW => {

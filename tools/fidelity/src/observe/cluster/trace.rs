@@ -98,11 +98,7 @@ impl ClusterHistory {
                     if let Some(what) =
                         history.read_server_event(plan, &mut traced, at, node, event)
                     {
-                        history.milestones.push(ClusterNodeEvent {
-                            at,
-                            node: name_of(node),
-                            what,
-                        });
+                        history.add_milestone(at, name_of(node), what);
                     }
                 }
                 Event::Client(
@@ -203,18 +199,12 @@ impl ClusterHistory {
                     if how == Resync::NoHistory && traced.joined.remove(&replica) {
                         self.forget_demotion(&name_of(replica));
                     }
-                    self.milestones.push(ClusterNodeEvent {
-                        at,
-                        node: name_of(replica),
-                        what: match how {
-                            Resync::Partial => ClusterMilestoneKind::GoesOn,
-                            Resync::NoHistory
-                            | Resync::OtherHistory
-                            | Resync::AheadOfHistory
-                            | Resync::NoBacklog
-                            | Resync::NotInBacklog => ClusterMilestoneKind::StartsOver,
-                        },
-                    });
+                    let what = if how == Resync::Partial {
+                        ClusterMilestoneKind::GoesOn
+                    } else {
+                        ClusterMilestoneKind::StartsOver
+                    };
+                    self.add_milestone(at, name_of(replica), what);
                 }
                 None
             }

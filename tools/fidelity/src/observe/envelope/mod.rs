@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
 
+use itertools::Itertools;
 use rebound_conform::agreement::{ComparedAspect, compared_aspect, mismatch_at};
 use rebound_engine::{Duration, Time};
 use rebound_sim::check::{Checks, RunEnd};
@@ -166,13 +167,8 @@ impl ReferenceModelRuns {
             self.sentinel_histories.push(history);
         }
 
-        let ModelRunTraceSink {
-            mut observed,
-            mut tolerant,
-            ..
-        } = observer;
-        observed.end();
-        tolerant.end(&RunEnd {
+        observer.observed.end();
+        observer.tolerant.end(&RunEnd {
             at: Time(report.virtual_ns),
             healed_at: self.plan.limits.heal_at,
             nodes: Vec::new(),
@@ -188,10 +184,10 @@ impl ReferenceModelRuns {
         let is_robust = |check: &CheckId| {
             // Later writes to the same keys can hide a lost write in a live run.
             let may_be_hidden = *check == CheckId::LostWrite;
-            !may_be_hidden && (!is_polled(*check) || tolerant.total(*check) > 0)
+            !may_be_hidden && (!is_polled(*check) || observer.tolerant.total(*check) > 0)
         };
         self.runs.push(ModelRunResult {
-            observed,
+            observed: observer.observed,
             robust: totals.keys().copied().filter(is_robust).collect(),
             totals,
             untriggered_items: self.runner.missed().collect(),
@@ -325,10 +321,9 @@ impl ReferenceModelRuns {
     fn compare_final_states(&self, live: &ObservedRun) -> ComparedAspect {
         let describe = |observed: &ObservedRun| {
             let states = self.plan.nodes.iter().zip(observed.last_states());
-            let states: Vec<_> = states
+            states
                 .map(|(node, state)| format!("{} {state}", node.name))
-                .collect();
-            states.join("; ")
+                .join("; ")
         };
         let model = ModelValuesByFact::of(self.observed_runs().map(|run| [describe(run)]));
         let differences = model.value_difference(0.0, describe(live));

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::sentinel::SentinelEvent;
+use strum::{EnumCount, VariantArray};
 
 use crate::observe::statistics::Millis;
 
@@ -71,7 +72,7 @@ pub struct SentinelLogEntry {
 }
 
 /// A point in a Sentinel failover whose time is compared between runs.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray)]
 pub enum SentinelMilestone {
     /// The first Sentinel marks the primary subjectively down (`+sdown`).
     Down,
@@ -99,19 +100,8 @@ pub enum SentinelMilestone {
 
 impl SentinelMilestone {
     /// All milestones, in their usual order.
-    pub const ALL: [SentinelMilestone; 11] = [
-        SentinelMilestone::Down,
-        SentinelMilestone::ObjectivelyDown,
-        SentinelMilestone::Elected,
-        SentinelMilestone::NotElected,
-        SentinelMilestone::Ordered,
-        SentinelMilestone::Promoted,
-        SentinelMilestone::FirstSwitch,
-        SentinelMilestone::LastSwitch,
-        SentinelMilestone::Converted,
-        SentinelMilestone::Fixed,
-        SentinelMilestone::ServedAgain,
-    ];
+    pub const ALL: [SentinelMilestone; SentinelMilestone::COUNT] =
+        *SentinelMilestone::VARIANTS.first_chunk().unwrap();
 
     /// Returns the milestone's short name in reports.
     pub const fn name(self) -> &'static str {

@@ -75,7 +75,6 @@ impl RecordedSentinelScenario {
         };
         let mut script = RecordedSentinelScenario {
             began: mark.t,
-            sentinel: Value::Null,
             ..RecordedSentinelScenario::default()
         };
         let paired_at = paired_time(recording);

@@ -217,26 +217,18 @@ fn check_once(
 }
 
 fn parse_line(index: usize, text: &str) -> Result<RecordingFileLine, RecordingError> {
-    let wrong = |found: String, expected: String| RecordingError::at(index, found, expected);
     let value: Value = serde_json::from_str(text).map_err(|error| {
         let why = reword_serde_error(&error.to_string());
-        let column = error.column();
-        wrong(
-            format!("invalid JSON (column {column}: {why})"),
-            "one JSON object per line".to_owned(),
-        )
+        let found = format!("invalid JSON (column {}: {why})", error.column());
+        RecordingError::at(index, found, "one JSON object per line")
     })?;
     let Value::Object(fields) = value else {
-        let found = quoted(text);
-        return Err(wrong(found, "a JSON object".to_owned()));
+        return Err(RecordingError::at(index, quoted(text), "a JSON object"));
     };
-    match deserialize(&fields) {
-        Ok(line) => Ok(line),
-        Err(error) => {
-            let (found, expected) = explain_error(&fields, &error);
-            Err(wrong(found, expected))
-        }
-    }
+    deserialize(&fields).map_err(|error| {
+        let (found, expected) = explain_error(&fields, &error);
+        RecordingError::at(index, found, expected)
+    })
 }
 
 /// Deserializes a line. `ev` must be a string, although serde would accept a variant's index.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
 use rebound_conform::agreement::{ComparedAspect, compared_aspect, mismatch_at};
 use rebound_sim::valkey::ClusterFailover;
 
@@ -227,10 +228,7 @@ impl RecordedAndModelRuns<'_> {
             if set.is_empty() {
                 "nothing".to_owned()
             } else {
-                set.iter()
-                    .map(String::as_str)
-                    .collect::<Vec<_>>()
-                    .join(" | ")
+                set.iter().join(" | ")
             }
         };
 

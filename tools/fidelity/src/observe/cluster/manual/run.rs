@@ -1,5 +1,6 @@
 //! The observations of a manual cluster failover, in one form for recordings and model runs.
 
+use itertools::Itertools;
 use rebound_sim::valkey::ClusterFailover;
 
 use crate::observe::statistics::Millis;
@@ -66,8 +67,7 @@ pub struct CommandHopReply {
 impl CommandWithReplies {
     /// Returns the nodes that the command visited, such as `a>b`.
     pub fn path(&self) -> String {
-        let nodes: Vec<String> = self.steps.iter().map(|s| s.node.to_string()).collect();
-        nodes.join(">")
+        self.steps.iter().map(|step| step.node).join(">")
     }
 }
 
