@@ -174,11 +174,7 @@ impl ProgramArguments {
     /// If a program does not exist, or two have one name.
     pub fn each_alone(&self, plan: &Arc<Plan>) -> Result<Vec<(String, Arc<Plan>)>, Failure> {
         let trailing = shell_words::join(&self.trailing);
-        let mut all: Vec<_> = self
-            .programs
-            .iter()
-            .map(|text| split_target(text))
-            .try_collect()?;
+        let mut all = self.named_commands()?;
         all.extend((!trailing.is_empty()).then_some(("app", &*trailing)));
         if let Some(name) = all.iter().map(|(name, _)| name).duplicates().next() {
             return Err(Failure::usage(format!(
@@ -197,6 +193,11 @@ impl ProgramArguments {
         all.into_iter().map(attach).collect()
     }
 
+    fn named_commands(&self) -> Result<Vec<(&str, &str)>, Failure> {
+        let options = self.programs.iter();
+        options.map(|option| split_target(option)).collect()
+    }
+
     /// Finds the executable of each `--program`, and that of the command after `--`.
     fn resolve(&self) -> Result<ProgramSet, Failure> {
         let mut variables = ProgramVariables::parse(&self.variables, &self.plain_variables)?;
@@ -211,11 +212,7 @@ impl ProgramArguments {
         }
         variables.add_passwords(&trailing);
 
-        let mut commands: Vec<_> = self
-            .programs
-            .iter()
-            .map(|option| split_target(option))
-            .try_collect()?;
+        let mut commands = self.named_commands()?;
         if !trailing.is_empty() {
             commands.push((ALL_CLIENTS, &*trailing));
         }

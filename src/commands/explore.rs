@@ -19,7 +19,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::progress;
 use crate::render::document;
-use crate::render::text::format::{count, grouped, wrap};
+use crate::render::text::format::{count, grouped, join_with_or, wrap};
 use crate::render::text::summary::{UNTESTED_RULE, warnings};
 use crate::writer::{self, OutputKind};
 
@@ -226,14 +226,6 @@ fn describe_stop(arguments: &Arguments, stopped: EarlyStopDetails) -> String {
         }
     };
     format!("{why} At the current growth rate, five more steps would reach {states}.")
-}
-
-/// Formats a list such as `bounce, lost-write or stuck-client`.
-fn join_with_or(names: &[&str]) -> String {
-    match names {
-        [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),
-        names => names.concat(),
-    }
 }
 
 fn describe_bounds(bounds: &ExplorationBounds) -> String {

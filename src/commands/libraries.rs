@@ -186,23 +186,19 @@ fn render_detail(out: &Output, preset: &ClientLibraryPreset) -> String {
     let mut text = description(out, preset);
     text.push('\n');
     let mut table = AlignedTable::new(2, [Left, Left]);
-    for PresetParameter {
-        name,
-        value,
-        origin,
-    } in preset.parameters()
-    {
-        let origin = match origin {
+    for parameter in preset.parameters() {
+        let origin = match parameter.origin {
             ParameterOrigin::Read(place) => place,
             ParameterOrigin::NotLookedUp => "not looked up",
             ParameterOrigin::Chosen => "chosen",
             ParameterOrigin::Idle => "without effect here",
         };
-        let value = value
-            .as_str()
-            .map_or_else(|| value.to_string(), str::to_owned);
+        let value = match parameter.value.as_str() {
+            Some(text) => text.to_owned(),
+            None => parameter.value.to_string(),
+        };
         let origin = out.paint(Style::Faint, &format!("  ({origin})"));
-        table.push([name, value + &origin]);
+        table.push([parameter.name, value + &origin]);
     }
     text + &table.render()
 }

@@ -10,6 +10,7 @@ use rebound_batch::cause::{
 };
 use rebound_batch::check::RegressionCheckProgress;
 use rebound_batch::compare::{CompareProgress, CompareResult};
+use rebound_batch::pool::break_if;
 use rebound_batch::swarm::FaultSearchResult;
 use rebound_batch::trials::TrialProgress;
 use rebound_batch::{
@@ -112,16 +113,15 @@ fn found_so_far(progress: &AuditProgress) -> String {
     }
 }
 
-/// Calls `run` with a listener for trials, which the bar calls `parts`. The first Ctrl-C stops them.
-pub fn trials<T>(
-    parts: &str,
+/// Calls `run` with a listener for drills. The first Ctrl-C stops them.
+pub fn drills<T>(
     out: &Output,
     run: impl FnOnce(&mut ProgressBarUpdater<'_, TrialProgress>) -> T,
 ) -> Result<T, Failure> {
     interrupts::enable_graceful_stop()?;
     let lines = MinutelyLines::new(out);
     let show = |bar: &ProgressBar, progress: &TrialProgress| {
-        let status = format!("{parts}, {} failed", progress.failed);
+        let status = format!("drills, {} failed", progress.failed);
         lines.update(
             bar.elapsed(),
             &format!("{} of {} {status}", progress.done, progress.total),
@@ -327,11 +327,7 @@ impl<P> ProgressListener<P> for ProgressBarUpdater<'_, P> {
         }
         self.bar.set_position(resumed + done);
 
-        if interrupts::interrupted() {
-            ControlFlow::Break(())
-        } else {
-            ControlFlow::Continue(())
-        }
+        break_if(interrupts::interrupted())
     }
 
     fn warn(&mut self, message: &str) {

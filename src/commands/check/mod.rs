@@ -181,12 +181,7 @@ fn check_folder(
     let report = &checks.report;
     checks.report.next = match mode {
         CheckMode::Recorded => {
-            print_kept(
-                arguments,
-                &checks,
-                &options.folder,
-                options.subject.servers.is_some(),
-            );
+            print_kept(arguments, &checks, options);
             cases::add(ci_report, &checks.items, &checks.changes, &report.warnings);
             cases::add_skipped(ci_report, &report.skipped);
             next::for_flagged_seeds(arguments, &checks.items)
@@ -210,12 +205,11 @@ fn report_broken(error: RegressionCheckError, ci_report: &mut CiReport) -> Failu
     report_all(error.mistakes.into_iter().map(|mistake| mistake.message))
 }
 
-/// Lists the entries that `--keep` has written in `folder`.
+/// Lists the entries that `--keep` has written.
 fn print_kept(
     arguments: &Arguments,
     checks: &RegressionCheckResults,
-    folder: &Path,
-    has_servers: bool,
+    options: &RegressionCheckOptions,
 ) {
     for entry in &checks.kept {
         print_message(&format!(
@@ -225,15 +219,15 @@ fn print_kept(
     }
 
     if !checks.kept.is_empty() && !arguments.seeds_to_keep.is_empty() {
-        let with = if has_servers || arguments.programs.is_given() {
+        let with = if options.subject.servers.is_some() || arguments.programs.is_given() {
             " and the same servers and programs"
         } else {
             ""
         };
         print_message(&format!(
             "wrote {}; test it with `rebound check {}`{with}",
-            regression_file(folder).display(),
-            shell_path(&folder.to_string_lossy())
+            regression_file(&options.folder).display(),
+            shell_path(&options.folder.to_string_lossy())
         ));
     }
 }

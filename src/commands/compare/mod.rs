@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::{Args, ValueEnum};
-use itertools::Itertools;
+use itertools::{Itertools, chain};
 use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison, check_versions};
 use rebound_batch::sample::SampleBudget;
 use rebound_batch::{CompareOptions, Seeds};
@@ -266,7 +266,7 @@ fn warnings_of(
         };
         warnings::of_result(plan, &column.groups, &writes)
     });
-    let of_scenario = warnings::of_scenario(plan, versions).into_iter();
+    let of_scenario = warnings::of_scenario(plan, versions);
     let limited = plan
         .program_reports()
         .into_iter()
@@ -274,11 +274,8 @@ fn warnings_of(
     let of_programs =
         limited.map(|program| format!("The program for {}.", programs::describe(&program)));
 
-    of_scenario
-        .chain(of_programs)
-        .chain(of_results)
-        .unique()
-        .collect()
+    let all = chain!(of_scenario, of_programs, of_results);
+    all.unique().collect()
 }
 
 impl TableFormatArgument {

@@ -25,25 +25,22 @@ impl InitReport {
         }
 
         // CI must show a failed case whenever the exit code is 1.
+        let place = &ci_report.default_location;
+        let failed = |text: String, course| CiCase {
+            status: CiCaseStatus::Failed,
+            course,
+            ..CiCase::broken(CiAssertionKind::Verdict, place.clone(), text)
+        };
         if let Some(risk) = self.standing_failure() {
-            let place = ci_report.default_location.clone();
             let text = format!("{} {}", risk.title, risk.why);
-            ci_report.cases.push(CiCase {
-                status: CiCaseStatus::Failed,
-                ..CiCase::broken(CiAssertionKind::Verdict, place, text)
-            });
+            ci_report.cases.push(failed(text, None));
         }
 
-        for defect in self
-            .all_defects()
-            .filter(|defect| gate::objection_to(defect).is_some())
-        {
-            let place = ci_report.default_location.clone();
-            ci_report.cases.push(CiCase {
-                status: CiCaseStatus::Failed,
-                course: defect.status,
-                ..CiCase::broken(CiAssertionKind::Verdict, place, defect.text.clone())
-            });
+        for defect in self.all_defects() {
+            if gate::objection_to(defect).is_some() {
+                let text = defect.text.clone();
+                ci_report.cases.push(failed(text, defect.status));
+            }
         }
 
         let report = self.clone();
@@ -79,11 +76,8 @@ impl InitReport {
             case.details.push(("note", INTERRUPTED_SEARCH.to_owned()));
         }
         let servers = Document::from(facts::table(&self.servers).map(Document::from));
-        for line in servers
-            .text(ReportView::SUMMARY)
-            .lines()
-            .chain(self.legend.as_deref())
-        {
+        let servers = servers.text(ReportView::SUMMARY);
+        for line in servers.lines().chain(self.legend.as_deref()) {
             case.details.push(("facts", line.to_owned()));
         }
         if let Some(platform) = &self.platform {

@@ -50,19 +50,16 @@ fn cells(fixed: &FixedDrill, report: &InitReport) -> Vec<String> {
     let outage = |harm: Option<&FailoverFigures>| {
         harm.map_or_else(unknown, |harm| outage_cell(harm.outage()))
     };
+    let loss = |harm: Option<&FailoverFigures>, is_complete: bool| {
+        harm.map_or_else(unknown, |harm| loss_cell(harm, is_complete))
+    };
     let numbers = fixed.helped_by.iter();
     vec![
         fixed.drill.clone(),
         outage(fixed.before.as_ref()),
         outage(fixed.after.as_ref()),
-        fixed
-            .before
-            .as_ref()
-            .map_or_else(unknown, |harm| loss_cell(harm, was_complete)),
-        fixed
-            .after
-            .as_ref()
-            .map_or_else(unknown, |harm| loss_cell(harm, true)),
+        loss(fixed.before.as_ref(), was_complete),
+        loss(fixed.after.as_ref(), true),
         numbers.map(|number| format!("change {number}")).join(", "),
     ]
 }

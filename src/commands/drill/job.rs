@@ -125,7 +125,7 @@ impl Arguments {
         }
 
         let resume = self.resume.as_deref();
-        let (drills, mut ended) = progress::trials("drills", out, |listener| {
+        let (drills, mut ended) = progress::drills(out, |listener| {
             batch::run(rehearsal, &prepared.drills, resume, listener)
         })??;
 

@@ -1,5 +1,6 @@
 //! The first lines of the report: the headline, and the caveats that could change every answer.
 
+use rebound_drill::outcome::DrillOutcome;
 use rebound_drill::risk::RiskKind;
 use rebound_trial::platform::PlatformProfile;
 
@@ -28,16 +29,8 @@ impl InitReport {
             0 => "no risk".to_owned(),
             number => count(number, "risk"),
         };
-        let ran = self
-            .drills
-            .iter()
-            .filter(|row| row.figures.is_some())
-            .count() as u64;
-        let open = self
-            .drills
-            .iter()
-            .filter(|row| row.figures.is_some() && row.is_open())
-            .count() as u64;
+        let ran = self.count_drills(|row| row.figures.is_some());
+        let open = self.count_drills(|row| row.figures.is_some() && row.is_open());
         match (ran, open) {
             (0, _) if self.risks.is_empty() => format!("{deployment}. No drill could run."),
             (0, _) => format!("{deployment}. No drill could run, and the inputs show {risks}."),
@@ -47,6 +40,10 @@ impl InitReport {
                 count(ran, "drill"),
             ),
         }
+    }
+
+    fn count_drills(&self, is_counted: fn(&DrillOutcome) -> bool) -> u64 {
+        self.drills.iter().filter(|row| is_counted(row)).count() as u64
     }
 
     /// Describes the first bounce, if worse risks could push it off the first screen.
@@ -67,11 +64,7 @@ impl InitReport {
             );
         }
 
-        let unrun = self
-            .drills
-            .iter()
-            .filter(|row| row.figures.is_none() && row.is_open())
-            .count() as u64;
+        let unrun = self.count_drills(|row| row.figures.is_none() && row.is_open());
         if unrun > 0 && self.drills.iter().any(|row| row.figures.is_some()) {
             lines.push(format!(
                 "{} did not run, so the worst risk may be missing. Read the notes below the table.",

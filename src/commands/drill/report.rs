@@ -261,14 +261,10 @@ impl InitReport {
             .by_drills(|drill| drill.reason.as_slice())
             .chain(self.by_drills(|drill| &drill.notes))
             .map(|(names, reason)| format!("{names}: {reason}"));
-        reasons
-            .chain(
-                self.varied
-                    .iter()
-                    .filter_map(|varied| varied.describe(!self.drills.is_empty())),
-            )
-            .chain(trial::left_out_note(&self.left_out, TrialCommand::Drill))
-            .collect()
+        let varied = self.varied.iter();
+        let varied = varied.filter_map(|varied| varied.describe(!self.drills.is_empty()));
+        let left_out = trial::left_out_note(&self.left_out, TrialCommand::Drill);
+        chain!(reasons, varied, left_out).collect()
     }
 
     /// Returns each of the drills' `entries` once, after the names of the drills that have it.

@@ -15,6 +15,7 @@ use super::{InitReport, changes, facts};
 use crate::output::{Output, ReportView, Style};
 use crate::render::document::{
     self, Document, ListMarker, RichText, command, gap, heading, line, lines, wide_paragraph,
+    wide_paragraphs,
 };
 use crate::render::text::format::{count, labelled, wrap};
 use crate::render::text::row::SharedExplanation;
@@ -245,10 +246,7 @@ fn note(label: &str, text: &str) -> Document {
 }
 
 fn paragraphs(texts: &[String]) -> Document {
-    texts
-        .iter()
-        .map(|text| wide_paragraph(escape(text)))
-        .collect()
+    wide_paragraphs(texts.iter().map(|text| escape(text)))
 }
 
 fn bullets(items: &[String]) -> Document {

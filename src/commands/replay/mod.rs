@@ -165,10 +165,7 @@ fn show(arguments: &Arguments, case: RunSpec, out: &mut Output) -> Result<Exit, 
         focus: ClusterFocus::new(&case.plan),
     };
     let report = out.with_spinner(&case.title(), || case.run(&mut first))?;
-    let ReplayFocusSelector {
-        troubled,
-        mut focus,
-    } = first;
+    let mut focus = first.focus;
     if let Some(focus) = &mut focus {
         focus.rank(&report);
     }
@@ -186,7 +183,7 @@ fn show(arguments: &Arguments, case: RunSpec, out: &mut Output) -> Result<Exit, 
     if !has_chosen_clients {
         let mut chosen = diagram::explained_client(&case, &report);
         if is_drawn {
-            chosen = chosen.or_else(|| troubled.client(&case));
+            chosen = chosen.or_else(|| first.troubled.client(&case));
         }
         filter.clients = Some(chosen.into_iter().collect());
     }
@@ -384,15 +381,13 @@ fn render_footer(out: &Output, report: &RunReport, printed: u64, omitted: u64) -
     format!("\n{}{}", crash.unwrap_or_default(), wrap(&text, ""))
 }
 
-type TurningPointLines = std::vec::IntoIter<StoryLine>;
-
 /// The size in bytes at which buffered lines are sanitised and written.
 const BUFFER_BYTES: usize = 1 << 15;
 
 /// Prints lines up to a limit, with the marks between them.
 struct StoryPrinter<'a> {
     /// The turning points that are not printed yet.
-    marks: Peekable<TurningPointLines>,
+    marks: Peekable<std::vec::IntoIter<StoryLine>>,
     width: usize,
     remaining: u64,
     omitted: u64,

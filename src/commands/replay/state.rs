@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
 use rebound_engine::Time;
 use rebound_sim::client::ClientId;
 use rebound_sim::results::{RunReport, Verdict};
@@ -40,10 +41,7 @@ pub fn show(
     let clients: Vec<ClientId> = if chosen.is_empty() {
         (0..case.plan.clients()).map(ClientId).collect()
     } else {
-        let mut chosen = chosen.to_vec();
-        chosen.sort_unstable();
-        chosen.dedup();
-        chosen
+        chosen.iter().copied().sorted_unstable().dedup().collect()
     };
     let mut state = sink.run.report(case.seed, clients.into_iter());
     if let Some(nodes) = &filter.nodes {

@@ -3,7 +3,7 @@
 use rebound_serve::{RealClientStats, ServerAddresses};
 
 use super::ServeReport;
-use crate::render::document::{Document, fact, gap, wide_paragraph};
+use crate::render::document::{Document, fact, gap, wide_paragraphs};
 use crate::render::text::format::{count, counts, grouped, row, short_span, wrap};
 
 /// The lag behind the wall clock from which the output mentions it.
@@ -30,10 +30,8 @@ pub fn addresses(title: &str, addresses: &ServerAddresses) -> String {
 
 /// Describes each client's traffic, and anything that limits the verdict.
 pub fn wire(report: &ServeReport) -> Document {
-    let mut text = gap();
-    for client in &report.wire.clients {
-        text += wide_paragraph(describe_client(client)).indented(2);
-    }
+    let clients = report.wire.clients.iter().map(describe_client);
+    let mut text = gap() + wide_paragraphs(clients).indented(2);
 
     if !report.wire.unknown_commands.is_empty() {
         text += fact("unknown", counts(&report.wire.unknown_commands));

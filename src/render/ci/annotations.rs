@@ -2,6 +2,7 @@
 //!
 //! The runner reads them from both standard streams.
 
+use itertools::chain;
 use rebound_sim::scenario::escape;
 
 use super::report::{CiCase, CiReport};
@@ -30,11 +31,7 @@ pub fn lines(ci_report: &CiReport) -> String {
         combined("warning", ci_report.command, &ci_report.warnings),
         combined("notice", ci_report.command, &skipped),
     ];
-    problems
-        .into_iter()
-        .chain(resolved)
-        .chain(caveats)
-        .collect()
+    chain!(problems, resolved, caveats).collect()
 }
 
 /// Returns one annotation with all `messages`, so that GitHub's limit drops none of them.

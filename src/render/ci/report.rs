@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use itertools::Itertools;
+use itertools::{Itertools, chain};
 use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_recipes::RecipeExcerpt;
 use rebound_sim::results::{CheckId, Verdict};
@@ -366,11 +366,7 @@ impl CiCase {
             .reproducer
             .iter()
             .map(|reproducer| escape(&reproducer.replay()));
-        expected_and_found
-            .into_iter()
-            .chain(details)
-            .chain(replay)
-            .collect()
+        chain!(expected_and_found, details, replay).collect()
     }
 
     /// Returns the labelled facts of the case, ending with its replay command.

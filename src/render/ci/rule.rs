@@ -1,5 +1,6 @@
 //! Rule definitions for CI output such as SARIF: one for each kind of failure that is reported.
 
+use itertools::chain;
 use rebound_sim::results::CheckId;
 use strum::IntoStaticStr;
 
@@ -48,10 +49,7 @@ impl CiRule {
             CiRule::Command,
             CiRule::Worse,
         ];
-        CheckId::ALL
-            .into_iter()
-            .map(CiRule::Check)
-            .chain(other_rules)
+        chain!(CheckId::ALL.map(CiRule::Check), other_rules)
     }
 
     /// Returns the rule's stable ID.

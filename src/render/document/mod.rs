@@ -114,6 +114,11 @@ pub fn paragraphs(texts: impl IntoIterator<Item: Into<RichText>>) -> Document {
     texts.into_iter().map(paragraph).collect()
 }
 
+/// A [`wide_paragraph`] for each of `texts`.
+pub fn wide_paragraphs(texts: impl IntoIterator<Item: Into<RichText>>) -> Document {
+    texts.into_iter().map(wide_paragraph).collect()
+}
+
 /// A list with an item for each of `texts`.
 pub fn list(texts: impl IntoIterator<Item: Into<RichText>>) -> Document {
     let items = texts.into_iter().map(paragraph);

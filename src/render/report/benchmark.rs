@@ -8,7 +8,9 @@ use rebound_trial::benchmark::RegressionCheck;
 
 use super::trial;
 use crate::output::ReportView;
-use crate::render::document::{Document, RichText, gap, heading, title, wide_paragraph};
+use crate::render::document::{
+    Document, RichText, gap, heading, title, wide_paragraph, wide_paragraphs,
+};
 use crate::render::html;
 use crate::render::html::chart::{outage_strips, phase_bars};
 use crate::render::text::benchmark as words;
@@ -41,9 +43,7 @@ fn section(view: ReportView, report: &BenchmarkReport, comparison: &BuildCompari
     let opening = (heading(name) + verdict(headline).classed("answer")).or_in_terminal(in_terminal);
 
     let mut body = wide_paragraph(words::totals(comparison));
-    for line in words::reach::details(comparison) {
-        body += wide_paragraph(line);
-    }
+    body += wide_paragraphs(words::reach::details(comparison));
 
     let legend = gap() + wide_paragraph(words::legend(report, comparison)).classed("note");
     if !view.is_terminal() {

@@ -139,11 +139,8 @@ fn of_comparison(kind: String, report: &CompareReport) -> ReportIndexColumns {
     }
 
     let first = report.scenarios.first();
-    let versions = first.map_or(&[][..], |scenario| &scenario.versions);
-    let names: Vec<String> = versions
-        .iter()
-        .map(|column| column.version.clone())
-        .collect();
+    let versions = first.into_iter().flat_map(|scenario| &scenario.versions);
+    let names: Vec<String> = versions.map(|column| column.version.clone()).collect();
     let is_clean = |name: &&String| {
         let mut matching = columns().filter(|column| column.version == **name);
         matching.all(|column| column.verdicts.clean == column.verdicts.total())

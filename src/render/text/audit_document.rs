@@ -11,7 +11,7 @@ use super::summary::Abbreviations;
 use crate::output::{ReportView, Style};
 use crate::render::document::{
     Document, RichText, Table, command, fact, fact_with, heading, line, lines, subheading, title,
-    wide_paragraph,
+    wide_paragraph, wide_paragraphs,
 };
 use crate::render::html::chart::build_figure;
 
@@ -48,9 +48,7 @@ pub fn body(view: ReportView, report: &AuditReport) -> Document {
     }
 
     let examples = report.changed_replies.values();
-    let examples: Document = examples
-        .map(|example| wide_paragraph(escape(example)))
-        .collect();
+    let examples = wide_paragraphs(examples.map(|example| escape(example)));
     details += examples.indented(2).below(heading(CHANGED_HEADING));
 
     details + heading("Covered") + wording::coverage(report, view.is_verbose)

@@ -8,7 +8,7 @@ use rebound_trial::growth::{HarmChangeStatus, RowHarmChange};
 
 use super::format::{count, grouped};
 use super::summary::findings::signature_text;
-use crate::render::document::{Document, heading, labelled, wide_paragraph};
+use crate::render::document::{Document, heading, labelled, wide_paragraph, wide_paragraphs};
 
 /// Describes the number of runs that have the finding or, if it is resolved, had it.
 pub fn frequency(finding: &FindingWithStatus) -> String {
@@ -47,9 +47,7 @@ pub fn section(followed: &[FindingWithStatus], remarks: &[String]) -> Document {
         let label = format!("  {}", finding.course.name());
         section += labelled(label, 13, wide_paragraph(line(finding)));
     }
-    for remark in remarks {
-        section += wide_paragraph(remark).indented(2);
-    }
+    section += wide_paragraphs(remarks).indented(2);
     section.below(heading("since the last report")).indented(2)
 }
 

@@ -237,6 +237,7 @@ impl<'a> RunOrSweepMetrics<'a> {
 
     pub fn of_sweep(report: &'a SweepReport) -> RunOrSweepMetrics<'a> {
         let extent = |check| JudgedExtent::of_sweep(check, report);
+        let identical = count_of_cause(&report.causes, Cause::IdenticalRequests);
         RunOrSweepMetrics {
             clients: &report.clients,
             commands: &report.commands,
@@ -247,12 +248,8 @@ impl<'a> RunOrSweepMetrics<'a> {
             resyncs: &report.resyncs,
             judged_losses: extent(CheckId::LostWrite),
             writes_at_risk: 0,
-            possible_duplicates: (extent(CheckId::DuplicateWrite) != JudgedExtent::Nothing).then(
-                || {
-                    count_of_cause(&report.causes, Cause::IdenticalRequests)
-                        .map_or(0, |count| count.findings)
-                },
-            ),
+            possible_duplicates: (extent(CheckId::DuplicateWrite) != JudgedExtent::Nothing)
+                .then_some(identical.map_or(0, |count| count.findings)),
             has_unjudged_parts: has_unjudged_parts(&report.findings),
             has_real_clients: super::programs::options(&report.overrides).is_some(),
             calls: None,
@@ -475,17 +472,10 @@ pub fn finding_background(
     report: &RunReport,
     explanation: &rebound_batch::explain::RunExplanation,
 ) -> Vec<String> {
-    let origin = explanation
-        .origin_of(finding, report)
-        .map(|origin| origin.why.clone());
-    origin
-        .into_iter()
-        .chain(super::required_steps::sentence(
-            finding,
-            report,
-            explanation,
-        ))
-        .collect()
+    let origin = explanation.origin_of(finding, report);
+    let why = origin.map(|origin| origin.why.clone());
+    let steps = super::required_steps::sentence(finding, report, explanation);
+    why.into_iter().chain(steps).collect()
 }
 
 /// Returns a table of a redirect chain, omitting the middle of a long one.
@@ -601,6 +591,14 @@ pub fn client_totals(client: &ClientStateReport) -> String {
         count(client.hops, "redirect"),
         count(client.bounces, "bounce")
     )
+}
+
+/// Formats a list such as `bounce, lost-write or stuck-client`.
+pub fn join_with_or(names: &[&str]) -> String {
+    match names {
+        [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),
+        names => names.concat(),
+    }
 }
 
 /// Formats the `first` of `total` items and the number of the others, such as `1, 4 and 20 more`.

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use itertools::Itertools;
+use itertools::{Itertools, chain};
 use rebound_batch::program_test::{OnRequestReport, RequestWarning};
 use rebound_sim::scenario::escape;
 use rebound_trial::judge::TrialResult;
@@ -13,7 +13,9 @@ use super::row::{RowCause, RowExplanation, RowFact, RowReason, RowReasonKind, Tr
 use super::trial::{self, TrialTable};
 use super::{programs, recipe, suite};
 use crate::output::ReportView;
-use crate::render::document::{Document, RichText, gap, line, next_command, title, wide_paragraph};
+use crate::render::document::{
+    Document, RichText, gap, line, next_command, title, wide_paragraphs,
+};
 use crate::render::report;
 
 /// Names the run, and counts the failovers that are not "ok" unless the run itself did worse.
@@ -33,13 +35,10 @@ pub fn headline(report: &OnRequestReport) -> String {
 }
 
 fn label(row: &RequestResult) -> String {
-    escape(
-        &row.test
-            .as_deref()
-            .into_iter()
-            .chain([row.failover])
-            .join(": "),
-    )
+    match &row.test {
+        Some(test) => escape(&format!("{test}: {}", row.failover)),
+        None => escape(row.failover),
+    }
 }
 
 fn outcome(row: &RequestResult) -> String {
@@ -51,18 +50,10 @@ fn outcome(row: &RequestResult) -> String {
 }
 
 pub fn table(report: &OnRequestReport, verbose: bool) -> TrialTable {
-    suite::table_of(report.failovers.iter().map(|row| {
-        TrialRow {
-            explanations: vec![explain(report, row, verbose)],
-            notes: report
-                .blind_spot_note
-                .as_deref()
-                .map(escape)
-                .into_iter()
-                .chain(suite::platform_note(report.platform.as_ref()))
-                .collect(),
-            ..suite::row(label(row), row.figures.as_ref(), row.result, outcome(row))
-        }
+    suite::table_of(report.failovers.iter().map(|row| TrialRow {
+        explanations: vec![explain(report, row, verbose)],
+        notes: notes_of_every_row(report),
+        ..suite::row(label(row), row.figures.as_ref(), row.result, outcome(row))
     }))
 }
 
@@ -105,15 +96,13 @@ fn explain(report: &OnRequestReport, row: &RequestResult, verbose: bool) -> RowE
 
 pub fn notes(report: &OnRequestReport) -> Vec<String> {
     let warnings = programs::warnings(std::slice::from_ref(&report.program));
-    report
-        .remarks
-        .iter()
-        .map(|remark| escape(&remark.why))
-        .unique()
-        .chain(report.blind_spot_note.as_deref().map(escape))
-        .chain(suite::platform_note(report.platform.as_ref()))
-        .chain(warnings)
-        .collect()
+    let remarks = report.remarks.iter().map(|remark| escape(&remark.why));
+    chain!(remarks.unique(), notes_of_every_row(report), warnings).collect()
+}
+
+fn notes_of_every_row(report: &OnRequestReport) -> Vec<String> {
+    let blind_spots = report.blind_spot_note.as_deref().map(escape);
+    chain!(blind_spots, suite::platform_note(report.platform.as_ref())).collect()
 }
 
 /// Returns a line for each failover that passed with harm. The JUnit engine finds them by their start.
@@ -156,10 +145,7 @@ pub fn body(view: ReportView, report: &OnRequestReport) -> Document {
     let mut body = gap();
     body += report::trial::table(view, &table, |_| Document::default());
     body += recipe::sections(&report.recipes) + gap();
-    body += notes(report)
-        .into_iter()
-        .map(wide_paragraph)
-        .collect::<Document>();
+    body += wide_paragraphs(notes(report));
     body += warnings(report).into_iter().map(line).collect::<Document>();
     body + next_command("To replay the run:", &report.replay)
 }

@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use rebound_batch::check::RetestedSeed;
 
-use super::format::{count, grouped};
+use super::format::{count, grouped, join_with_or};
 
 /// Returns the totals, such as `Findings under 9.1: 2 gone, 0 remaining, 0 new`.
 pub fn totals(seeds: &[RetestedSeed]) -> String {
@@ -34,19 +34,15 @@ pub fn limits(seeds: &[RetestedSeed]) -> Option<String> {
     let fixed: Vec<&RetestedSeed> = seeds.iter().filter(|it| !it.gone.is_empty()).collect();
     let other_seeds = fixed.iter().map(|seed| seed.other_seeds).min()?;
 
-    let mut runs = vec!["the kept seed".to_owned()];
+    let others = count(other_seeds, "other seed");
+    let mut runs = vec!["the kept seed"];
     if fixed.iter().all(|seed| seed.ran_schedule) {
-        runs.push("its schedule".to_owned());
+        runs.push("its schedule");
     }
     if other_seeds > 0 {
-        runs.push(count(other_seeds, "other seed"));
+        runs.push(&others);
     }
-    let last = runs.pop()?;
-    let runs = if runs.is_empty() {
-        last
-    } else {
-        format!("{} or {last}", runs.join(", "))
-    };
+    let runs = join_with_or(&runs);
     Some(format!(
         "A finding is gone if it is not in {runs}. Any change shifts the timing, so a rare one \
          may only have moved."

@@ -212,14 +212,11 @@ pub fn harm_changes(report: &TestReport) -> impl Iterator<Item = String> {
         .results()
         .filter_map(|(_, result)| describe_fit(result.baseline?));
 
-    report
+    let describe_gap = |gap: &str| format!("{gap}, so the test cannot pass. Record it again.");
+    let changes = report
         .results()
-        .flat_map(|(program, result)| harm_changes_of(report, program, result))
-        .chain(
-            gaps.unique()
-                .map(|gap| format!("{gap}, so the test cannot pass. Record it again.")),
-        )
-        .chain(model)
+        .flat_map(|(program, result)| harm_changes_of(report, program, result));
+    chain!(changes, gaps.unique().map(describe_gap), model)
 }
 
 fn describe_fit(fit: BaselineFit) -> Option<&'static str> {
@@ -308,12 +305,7 @@ pub fn progress_line(program: Option<&str>, result: &FailoverResult) -> String {
 
 /// Returns the result, with its first finding or with the harm.
 fn outcome(result: &FailoverResult, names_request: bool) -> String {
-    let first = result
-        .failures
-        .iter()
-        .chain(&result.doubts)
-        .chain(&result.accepted)
-        .next();
+    let first = chain!(&result.failures, &result.doubts, &result.accepted).next();
     let reason = first.map_or(String::new(), |finding| {
         if names_request {
             format!("{}, {}", finding.check, finding.request)
@@ -542,10 +534,7 @@ fn unjudged_repeats(report: &TestReport, detail: ExplanationDetail) -> Vec<Strin
 /// Returns the sentences that say what the test has covered, and what it has not.
 pub fn notes(report: &TestReport) -> Vec<String> {
     let mut notes = coverage_notes(report);
-    let mut figures = report
-        .results()
-        .filter_map(|(_, result)| result.worst.as_ref());
-    if figures.any(|worst| worst.failed_calls.is_none()) {
+    if worst_figures(report).any(|worst| worst.failed_calls.is_none()) {
         notes.push("Failed calls are unknown unless the program writes REBOUND_CALLS.".to_owned());
     }
     if !report.real_servers {
@@ -554,6 +543,10 @@ pub fn notes(report: &TestReport) -> Vec<String> {
 
     let escaped = notes.iter().map(|note| escape(note));
     escaped.chain(warnings(report)).collect()
+}
+
+fn worst_figures(report: &TestReport) -> impl Iterator<Item = &FailoverFigures> {
+    report.results().filter_map(|(_, row)| row.worst.as_ref())
 }
 
 /// Returns the notes without which the verdict would promise too much.
@@ -684,9 +677,6 @@ fn skipped_note(report: &TestReport) -> Option<String> {
 
 /// Says why errors or duplicates could not be counted.
 fn unknown_figure_notes(report: &TestReport) -> Vec<String> {
-    let mut figures = report
-        .results()
-        .filter_map(|(_, result)| result.worst.as_ref());
     let mut notes = Vec::new();
     for program in report
         .programs
@@ -699,7 +689,7 @@ fn unknown_figure_notes(report: &TestReport) -> Vec<String> {
             program.name
         ));
     }
-    if figures.any(|worst| worst.duplicates.is_none()) {
+    if worst_figures(report).any(|worst| worst.duplicates.is_none()) {
         notes.push(
             "Duplicates are unknown where the traffic does not show what a resend did.".to_owned(),
         );

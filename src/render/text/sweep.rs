@@ -164,9 +164,8 @@ pub fn worst(report: &SweepReport) -> Option<String> {
         return None;
     }
     let worst = report.worst_seeds.iter();
-    let worst = worst.map(|worst| format!("{} ({})", worst.seed, worst.max_chain));
-    let worst = worst.collect::<Vec<_>>().join(", ");
-    Some(format!("{worst}: seed (longest chain)"))
+    let mut worst = worst.map(|worst| format!("{} ({})", worst.seed, worst.max_chain));
+    Some(format!("{}: seed (longest chain)", worst.join(", ")))
 }
 
 /// Returns the checks that have findings, the worst harm first.

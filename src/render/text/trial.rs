@@ -171,25 +171,11 @@ impl TrialTable {
         tones.find(|tone| self.rows.iter().any(|row| row.tone == Some(*tone)))
     }
 
-    /// Returns the header and the rows, with all figures.
-    pub fn cells(&self) -> Vec<Vec<String>> {
-        let rows = self.rows.iter().map(|row| {
-            chain!([&row.name], &row.figures, [&row.result])
-                .cloned()
-                .collect()
-        });
-        chain!(
-            [self.columns.iter().map(ToString::to_string).collect()],
-            rows
-        )
-        .collect()
-    }
-
     /// Returns the table. A page has rows that open instead, which `report::trial` builds.
     pub fn document(&self, view: ReportView) -> Document {
         let mut table = Table::new("Failovers").texts(self.columns);
-        for row in self.cells().into_iter().skip(1) {
-            table.row(row);
+        for row in &self.rows {
+            table.row(chain!([&row.name], &row.figures, [&row.result]));
         }
         Document::from(table).or_in_terminal(lines(self.text(view)))
     }
@@ -229,11 +215,11 @@ impl TrialTable {
             .filter(|figure| view.is_verbose || self.main_figures.contains(figure))
             .collect();
         let mut aligned = AlignedTable::new(0, chain!([Left], shown.iter().map(|_| Right)));
-        for row in self.cells() {
-            aligned.push(chain!(
-                [&row[0]],
-                shown.iter().map(|figure| &row[figure + 1])
-            ));
+        let heads = shown.iter().map(|figure| self.columns[figure + 1]);
+        aligned.push(chain!([self.columns[0]], heads));
+        for row in &self.rows {
+            let figures = shown.iter().map(|figure| &row.figures[*figure]);
+            aligned.push(chain!([&row.name], figures));
         }
 
         let width = width::terminal().unwrap_or(if view.is_verbose {

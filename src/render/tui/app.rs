@@ -157,9 +157,7 @@ impl<'a> TuiApp<'a> {
             KeyAction::Bounce(direction) => {
                 match self.next_hit(&[TraceBreakpoint::Bounce], direction) {
                     Some((position, _)) => self.cursor.go(position),
-                    None => {
-                        self.show_error(format!("no bounce {}", nothing_further_message(direction)))
-                    }
+                    None => self.show_nothing_further("bounce", direction),
                 }
             }
             KeyAction::Zoom(zoom) => self.set_zoom(zoom),
@@ -264,6 +262,13 @@ impl<'a> TuiApp<'a> {
         self.notice = Some((BAD, words.into()));
     }
 
+    fn show_nothing_further(&mut self, what: &str, direction: SeekDirection) {
+        self.show_error(match direction {
+            SeekDirection::Forward => format!("no {what} after this point"),
+            SeekDirection::Back => format!("no {what} before this point"),
+        });
+    }
+
     fn ask(&mut self, question: PromptKind) {
         if question == PromptKind::Delete && self.breakpoints.is_empty() {
             self.show_error("no breakpoint is set: press a to add one");
@@ -330,10 +335,7 @@ impl<'a> TuiApp<'a> {
             }
         }
         if self.position() == start {
-            self.show_error(format!(
-                "no story line {}",
-                nothing_further_message(direction)
-            ));
+            self.show_nothing_further("story line", direction);
         }
     }
 
@@ -361,7 +363,7 @@ impl<'a> TuiApp<'a> {
         };
         match next {
             Some(number) => self.jump_to_finding(number),
-            None => self.show_error(format!("no finding {}", nothing_further_message(direction))),
+            None => self.show_nothing_further("finding", direction),
         }
     }
 
@@ -414,10 +416,7 @@ impl<'a> TuiApp<'a> {
             return;
         }
         match self.next_hit(&self.breakpoints, direction) {
-            None => self.show_error(format!(
-                "no breakpoint is hit {}",
-                nothing_further_message(direction)
-            )),
+            None => self.show_nothing_further("breakpoint is hit", direction),
             Some((position, breakpoint)) => {
                 self.cursor.go(position);
                 let words = breakpoint.words(self.recording.names);
@@ -460,11 +459,7 @@ impl<'a> TuiApp<'a> {
             .search(self.position(), direction, &self.needle)
         {
             Some(position) => self.cursor.go(position),
-            None => self.show_error(format!(
-                "no \"{}\" {}",
-                self.needle,
-                nothing_further_message(direction)
-            )),
+            None => self.show_nothing_further(&format!("\"{}\"", self.needle), direction),
         }
     }
 
@@ -485,12 +480,5 @@ impl<'a> TuiApp<'a> {
             Some(client) => self.follow_client(*client),
             None => self.show_error("no client has a finding"),
         }
-    }
-}
-
-fn nothing_further_message(direction: SeekDirection) -> &'static str {
-    match direction {
-        SeekDirection::Forward => "after this point",
-        SeekDirection::Back => "before this point",
     }
 }

@@ -1,5 +1,6 @@
 //! The TUI pane that lists the violations that the checks found.
 
+use itertools::{Itertools, chain};
 use ratatui::text::Line;
 use rebound_sim::results::Finding;
 
@@ -83,8 +84,7 @@ pub fn shown(rows: Vec<Vec<Line<'static>>>, chosen: usize, room: usize) -> Vec<L
 
 /// Joins a finding's check, client and command.
 fn name(finding: &Finding) -> String {
-    let check = std::iter::once(finding.check.name());
-    check.chain(affected(finding)).collect::<Vec<_>>().join(" ")
+    chain!([finding.check.name()], affected(finding)).join(" ")
 }
 
 /// Returns the pane's title, with the number of findings per check.
@@ -94,8 +94,6 @@ pub fn title(app: &TuiApp<'_>) -> String {
         return "Findings: none".to_owned();
     }
     let each = report.findings_total.iter();
-    let each: Vec<_> = each
-        .map(|(check, n)| format!("{} {check}", grouped(*n)))
-        .collect();
+    let mut each = each.map(|(check, n)| format!("{} {check}", grouped(*n)));
     format!("Findings: {}", each.join(", "))
 }

@@ -1,5 +1,6 @@
 //! The footer: the prompt or message, and the status line.
 
+use itertools::Itertools;
 use ratatui::text::Line;
 use textwrap::core::display_width;
 
@@ -67,9 +68,7 @@ fn render_hint(app: &TuiApp<'_>, question: PromptKind) -> StyledText {
 fn render_breakpoints(app: &TuiApp<'_>) -> StyledText {
     let names = app.recording.names;
     let each = app.breakpoints.iter().enumerate();
-    let each: Vec<_> = each
-        .map(|(n, point)| format!("{} {}", n + 1, point.words(names)))
-        .collect();
+    let mut each = each.map(|(n, point)| format!("{} {}", n + 1, point.words(names)));
     StyledText::new(PLAIN, format!("breakpoints: {}", each.join(", ")))
 }
 

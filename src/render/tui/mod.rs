@@ -53,9 +53,8 @@ pub fn open(
     }
     let mut app = TuiApp::open_at_finding(&recording, chosen);
 
-    match event_loop(&mut app, out.coloured())? {
-        TerminalInput::Signal(signal) => terminal::raise_signal(signal)?,
-        TerminalInput::Key(_) | TerminalInput::Resized | TerminalInput::Nothing => {}
+    if let TerminalInput::Signal(signal) = event_loop(&mut app, out.coloured())? {
+        terminal::raise_signal(signal)?;
     }
     Ok(recording.report.verdict.into())
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use ratatui::style::Style;
 use ratatui::text::Line;
 use rebound_sim::client::ClientId;
@@ -220,9 +221,7 @@ fn others_text(now: &RunState, others: impl Iterator<Item = ClientId>) -> Styled
         text.push(BAD, format!("{} bouncing, ", grouped(bounced)));
     }
     text.push(PLAIN, count(open, "command") + " open, ");
-    let places: Vec<_> = places
-        .into_iter()
-        .map(|(position, clients)| format!("{} {position}", grouped(clients)))
-        .collect();
+    let places = places.into_iter();
+    let mut places = places.map(|(position, clients)| format!("{} {position}", grouped(clients)));
     text.with(PLAIN, places.join(", "))
 }

@@ -1,6 +1,6 @@
 //! The chart of a run as SVG: events, measures and lanes, stacked on one time axis.
 
-use itertools::Itertools;
+use itertools::{Itertools, chain};
 use rebound_view::chart::{ChartBand, ChartBandKind, ChartLane, ChartSeries, RunChart};
 
 use super::time_series::draw_series;
@@ -34,11 +34,7 @@ pub fn run_figure(chart: &RunChart, name: &str, caption: &str) -> Document {
     for event in &chart.events {
         add(event.from_ns, event.kind.name(), &describe(event));
     }
-    for lane in chart
-        .main_nodes(MAX_NODES)
-        .into_iter()
-        .chain(&chart.outages)
-    {
+    for lane in chain!(chart.main_nodes(MAX_NODES), &chart.outages) {
         for band in &lane.bands {
             add(band.from_ns, &lane.name, &describe(band));
         }

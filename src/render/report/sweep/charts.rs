@@ -195,20 +195,15 @@ pub fn redirects(map: &RedirectHeatMap) -> Document {
         _ => format!("{from}…"),
     };
 
-    let rows: Vec<(String, Vec<f64>)> = map
-        .rows
-        .iter()
-        .map(|row| {
-            let runs = row.runs.max(1) as f64;
-            let cells = row.redirects.iter().map(|count| *count as f64 / runs);
-            (name(parse_seed(&row.from)), cells.collect())
-        })
-        .collect();
-    let slots: Vec<usize> = map
-        .rows
-        .iter()
-        .map(|row| place(parse_seed(&row.from)))
-        .collect();
+    let mut rows: Vec<(String, Vec<f64>)> = Vec::new();
+    let mut slots = Vec::new();
+    for row in &map.rows {
+        let from = parse_seed(&row.from);
+        let runs = row.runs.max(1) as f64;
+        let cells = row.redirects.iter().map(|count| *count as f64 / runs);
+        rows.push((name(from), cells.collect()));
+        slots.push(place(from));
+    }
 
     let table = rows_as_table(map);
     let (each, which_seed) = match per_row {
@@ -250,12 +245,9 @@ fn parse_seed(text: &str) -> u64 {
 /// unreadable.
 fn rows_as_table(map: &RedirectHeatMap) -> Table {
     let mut table = Table::new("Redirects by seed, and when most of them happened")
-        .number("From seed")
-        .number("Runs")
-        .number("Redirects")
+        .numbers(["From seed", "Runs", "Redirects"])
         .text("Peak interval")
-        .number("In that interval")
-        .number("Worst seed")
+        .numbers(["In that interval", "Worst seed"])
         .sortable();
 
     for row in &map.rows {

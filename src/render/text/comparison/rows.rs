@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::iter::once;
 
+use itertools::chain;
 use rebound_batch::compare::{
     DistributionSummary, MeanDifference, Metric, MetricUnit, ScenarioComparison, VersionResults,
 };
@@ -177,17 +178,11 @@ fn latency_rows(columns: &[VersionResults]) -> Vec<ComparisonRow> {
     let mut rows = Vec::new();
     for (index, group) in groups.iter().enumerate() {
         for (kind, of) in kinds {
-            let services: Vec<_> = columns
-                .iter()
-                .map(|column| {
-                    column
-                        .groups
-                        .get(index)
-                        .map(of)
-                        .copied()
-                        .unwrap_or_default()
-                })
-                .collect();
+            let service_in = |column: &VersionResults| {
+                let service = column.groups.get(index).map(of);
+                service.copied().unwrap_or_default()
+            };
+            let services: Vec<_> = columns.iter().map(service_in).collect();
             if services.iter().all(|service| service.latency.count == 0) {
                 continue;
             }
@@ -197,10 +192,7 @@ fn latency_rows(columns: &[VersionResults]) -> Vec<ComparisonRow> {
             } else {
                 String::new()
             };
-            for (statistic, pick) in latencies
-                .into_iter()
-                .chain(has_several_groups.then_some(outage))
-            {
+            for (statistic, pick) in chain!(latencies, has_several_groups.then_some(outage)) {
                 let label = format!("{prefix}{kind} {statistic}");
                 let values = services.iter().map(pick);
                 rows.push(row_of_numbers(label, MetricUnit::Nanos, values));

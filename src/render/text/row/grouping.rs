@@ -7,7 +7,7 @@ use rebound_sim::scenario::escape;
 
 use super::{RowExplanation, RowFact, RowFactForm, RowReason, TrialRow};
 use crate::output::ReportView;
-use crate::render::document::{Document, RichText, heading, wide_paragraph};
+use crate::render::document::{Document, RichText, heading, wide_paragraph, wide_paragraphs};
 use crate::render::text::summary::{OneScreenReport, PartRank};
 
 /// The explanations of one cause, with the names of their rows. The first stands for all.
@@ -81,10 +81,7 @@ impl<'a> SharedExplanation<'a> {
         layout.shortenable(PartRank::MainDetail, full, brief);
 
         if !others.is_empty() {
-            let list: Document = others
-                .iter()
-                .map(|group| wide_paragraph(group.mention()))
-                .collect();
+            let list = wide_paragraphs(others.iter().map(Self::mention));
             let names = others
                 .iter()
                 .flat_map(|group| group.names(|_| true))

@@ -10,7 +10,7 @@ use rebound_batch::explain::{ExplainedOutage, RunExplanation};
 use rebound_engine::{Duration, Time};
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BouncedClient, Cause, Causes, CheckId, ClientCounts, ClientGroupReport, ClientTraffic, Finding,
+    BouncedClient, Cause, CheckId, ClientCounts, ClientGroupReport, ClientTraffic, Finding,
     HandOverCounts, Harm, HarmTotals, RunHarm, RunReport, StepSweepSummary, SweepReport,
 };
 use rebound_sim::scenario::QuotedName;
@@ -46,18 +46,13 @@ impl SummaryOpening {
                 .map(|harm| FinalHarm::of_run(harm, explanation)),
             groups: if is_explained { &[] } else { &groups },
             findings: &report.findings_total,
-            lost_after_wait: count_lost_after_wait(&report.causes, |tally| tally.findings),
+            findings_of: &|cause| count_of_cause(&report.causes, cause).map(|tally| tally.findings),
             examples: &report.findings,
             bounced_clients: report.bounced_clients.as_deref(),
-            most_bounces_with_forwards: count_of_cause(&report.causes, Cause::Forwarded)
-                .map(|_| report.bounces.max),
             hand_overs: describe_hand_overs(report.hand_overs, report.stated_rule.is_some()),
-            lost_pops: count_of_cause(&report.causes, Cause::LostPop)
-                .map_or(0, |count| count.findings),
             has_real_clients: !report.traffic.is_empty() || !report.programs.is_empty(),
             traffic: &report.traffic,
             has_scenario: report.scenario != NO_SCENARIO,
-            has_unknowns: count_of_cause(&report.causes, Cause::UnknownInput).is_some(),
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
@@ -84,18 +79,13 @@ impl SummaryOpening {
             ending: is_measured.then(|| FinalHarm::of_sweep(harm)),
             groups: if never_ended { &[] } else { &groups },
             findings: &report.findings,
-            lost_after_wait: count_lost_after_wait(&report.causes, |tally| tally.findings),
+            findings_of: &|cause| count_of_cause(&report.causes, cause).map(|tally| tally.findings),
             examples: &[],
             bounced_clients: None,
-            most_bounces_with_forwards: count_of_cause(&report.causes, Cause::Forwarded)
-                .map(|_| report.bounces.max),
             hand_overs: describe_hand_overs(report.hand_overs, report.stated_rule.is_some()),
-            lost_pops: count_of_cause(&report.causes, Cause::LostPop)
-                .map_or(0, |count| count.findings),
             has_real_clients: programs::options(&report.overrides).is_some(),
             traffic: &[],
             has_scenario: report.scenario != NO_SCENARIO,
-            has_unknowns: count_of_cause(&report.causes, Cause::UnknownInput).is_some(),
             checks_off: &report.checks_off,
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
@@ -196,12 +186,6 @@ impl SummaryOpening {
         caveats.extend(steps.take(EXPLAINED_STEPS).map(step_count));
         caveats
     }
-}
-
-/// Returns the numbers of lost writes that `WAIT` had confirmed, and that it had failed to confirm.
-fn count_lost_after_wait<T>(causes: &Causes<T>, findings: impl Fn(&T) -> u64) -> [u64; 2] {
-    [Cause::ConfirmedByWait, Cause::UnconfirmedByWait]
-        .map(|cause| count_of_cause(causes, cause).map_or(0, &findings))
 }
 
 /// Says how many requests met a hand-over, or the stated rule. Without any, a clean result says
@@ -314,17 +298,13 @@ struct ClientImpactMetrics<'a> {
     /// The groups whose outages are mentioned.
     groups: &'a [ClientGroupReport],
     findings: &'a BTreeMap<String, u64>,
-    /// See [`count_lost_after_wait`].
-    lost_after_wait: [u64; 2],
+    /// Returns the number of findings with a cause, or `None` if the report lacks that cause.
+    findings_of: &'a dyn Fn(Cause) -> Option<u64>,
     /// The findings that a run's report has kept.
     examples: &'a [Finding],
     bounced_clients: Option<&'a [BouncedClient]>,
-    /// The highest number of bounces of one command, if some commands bounced by being forwarded.
-    most_bounces_with_forwards: Option<u64>,
     hand_overs: Option<String>,
-    lost_pops: u64,
     has_real_clients: bool,
-    has_unknowns: bool,
     has_scenario: bool,
     traffic: &'a [ClientTraffic],
     checks_off: &'a [CheckId],
@@ -374,6 +354,7 @@ impl ClientImpactMetrics<'_> {
             counts(&self.figures.errors),
             self.describe_failing_period()
         );
+        let lost_pops = (self.findings_of)(Cause::LostPop).unwrap_or(0);
         let ending = self.ending.as_ref();
         let outage = self.describe_outage();
         let is_long = self.longest_outages().into_iter().max() > Some(RunHarm::LONG_OUTAGE.0);
@@ -392,13 +373,13 @@ impl ClientImpactMetrics<'_> {
             ending.and_then(|ending| ending.no_recovery.clone()),
             passive(writes.duplicated, "write", "executed twice"),
             counted(
-                self.lost_pops,
+                lost_pops,
                 "pop",
                 "removed an element that its client never got",
             ),
             counted(
                 // Lost pops are findings of this check too, and have their own sentence.
-                found(CheckId::LostMessage) - self.lost_pops,
+                found(CheckId::LostMessage) - lost_pops,
                 "subscription",
                 "missed messages",
             ),
@@ -457,7 +438,7 @@ impl ClientImpactMetrics<'_> {
             Some("The check for lost writes is off.")
         } else if self.real_servers.is_some_and(is_unjudged) {
             Some("Lost writes cannot be judged.")
-        } else if self.has_unknowns {
+        } else if (self.findings_of)(Cause::UnknownInput).is_some() {
             // Unknowns are parts of the deployment that are not simulated, and may do harm.
             Some("The deployment itself may behave differently, and may lose writes.")
         } else if self.figures.writes.lost > 0 || !self.is_complete {
@@ -470,12 +451,10 @@ impl ClientImpactMetrics<'_> {
     }
 
     fn describe_waits(&self) -> Option<String> {
-        let [confirmed, unconfirmed] = self.lost_after_wait;
-        let others = self
-            .figures
-            .writes
-            .lost
-            .saturating_sub(confirmed + unconfirmed);
+        let confirmed = (self.findings_of)(Cause::ConfirmedByWait).unwrap_or(0);
+        let unconfirmed = (self.findings_of)(Cause::UnconfirmedByWait).unwrap_or(0);
+        let lost = self.figures.writes.lost;
+        let others = lost.saturating_sub(confirmed + unconfirmed);
         (confirmed + unconfirmed > 0).then(|| {
             let [confirmed, unconfirmed, others] = [confirmed, unconfirmed, others].map(grouped);
             format!("WAIT had confirmed {confirmed} of them, failed for {unconfirmed} and was not sent for {others}.")
@@ -500,8 +479,8 @@ impl ClientImpactMetrics<'_> {
             was_or_were(flagged)
         );
 
-        let most = match self.most_bounces_with_forwards {
-            Some(bounces) => count(bounces, "bounce"),
+        let most = match (self.findings_of)(Cause::Forwarded) {
+            Some(_) => count(self.figures.bounces.max, "bounce"),
             None => count(self.figures.hops.max_chain, "redirect"),
         };
         Some(format!(
