@@ -42,6 +42,8 @@ mod spawn;
 mod syscall;
 #[cfg(not(preload))]
 pub mod traced;
+#[cfg(not(preload))]
+pub mod trap_sharing;
 
 #[cfg(not(preload))]
 pub use {channel::SharedMemoryChannel, spawn::PreloadProcessBuilder};

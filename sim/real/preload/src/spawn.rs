@@ -12,7 +12,7 @@ use crate::abi::CHANNEL_FD;
 use crate::mapping_base::{self, limits};
 use crate::seccomp::{ALLOW, SeccompFilter, fail_with};
 use crate::syscall::{self as sys, syscall};
-use crate::traced::stop_sharing_traps;
+use crate::trap_sharing::stop_sharing_traps;
 
 const LIBRARY_FD: u64 = CHANNEL_FD + 1;
 /// The size of the stack on which the child runs until `exec`.

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use rebound_engine::Time;
 use rebound_preload::abi::{HandOffFutex, MAX_THREADS, RESTART, request};
-use rebound_preload::traced::stop_sharing_traps;
+use rebound_preload::trap_sharing::stop_sharing_traps;
 use rustix::io::Errno;
 use rustix::thread::{futex, sched_yield};
 

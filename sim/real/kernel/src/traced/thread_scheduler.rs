@@ -1,7 +1,8 @@
 //! Runs a traced program's threads one at a time, and charges virtual time for their calls.
 
 use rebound_engine::Time;
-use rebound_preload::traced::{Tracee, TraceeStatus, share_traps};
+use rebound_preload::traced::{Tracee, TraceeStatus};
+use rebound_preload::trap_sharing::share_traps;
 
 use super::threads::{TracedThread, TracedThreadState};
 use super::tracer::{WaitScope, unexpected_stop};

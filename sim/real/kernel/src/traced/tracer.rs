@@ -8,9 +8,8 @@ use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 
-use rebound_preload::traced::{
-    Registers, Tracee, TraceeStatus, spawn_traced, stop_sharing_traps, wait_for_group,
-};
+use rebound_preload::traced::{Registers, Tracee, TraceeStatus, spawn_traced, wait_for_group};
+use rebound_preload::trap_sharing::stop_sharing_traps;
 
 use super::watchdog::SpinWatchdog;
 use crate::error::KernelError;
