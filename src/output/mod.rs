@@ -330,6 +330,7 @@ pub fn print_failure(failure: &Failure) {
 
 /// Like [`print_message`], but keeps line breaks.
 pub fn print_multiline(message: &str) {
+    let message = mask_passwords(message);
     let lines: Vec<String> = message.lines().map(sanitize::message).collect();
     let _ = writeln!(io::stderr(), "rebound: {}", lines.join("\n"));
 }
