@@ -168,7 +168,8 @@ fn delay_rules(options: &ProgramMachineOptions) -> DelayRules {
 /// A simulated host that runs one program with its descendants. Dropping it kills them.
 ///
 /// Linux ties a traced process to one thread, so only the thread that has started a machine can use
-/// or drop it.
+/// or drop it. Until then, a child that this thread starts with `std::process` would inherit the
+/// machine's instruction traps, and crash.
 pub struct ProgramMachine {
     kernel: TracedKernel,
     history: ProgramHistory,

@@ -98,6 +98,8 @@ fn compare_with_linux(probe: &str) {
     for (name, text) in files {
         assert_eq!(fs::read_to_string(directory.join(name)).unwrap(), text);
     }
+    drop(machine);
+
     let on_linux = Command::new(&*PYTHON)
         .arg("probe.py")
         .current_dir(directory)
