@@ -20,6 +20,7 @@
 //! servers, connects them to the simulated network, and derives trace events from their replies and
 //! logs. That needs Linux on x86-64 or Arm64; elsewhere `version` returns an error.
 
+mod addresses;
 pub mod build_release;
 #[cfg(virtual_time)]
 mod call_logs;
@@ -44,7 +45,7 @@ use rebound_preload::mapping_base::MappingBase;
 use rebound_sim::real::ServerError;
 use rebound_sim::valkey::Behaviour;
 
-pub use hosted::address_of_host;
+pub use addresses::lookup as address_of_host;
 pub use program::find_server;
 pub use selection::{DebuggerAttachPoint, NodeScript, NodeScriptKind, ServerBinarySelection};
 

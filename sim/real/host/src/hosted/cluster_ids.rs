@@ -6,7 +6,7 @@
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
 
-use super::addresses;
+use crate::addresses;
 use crate::cluster_nodes::ClusterNodesLine;
 
 /// An ID that a server has drawn itself.

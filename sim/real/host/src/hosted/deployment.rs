@@ -16,7 +16,6 @@ use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::{Event, ServerCoverage};
 use rebound_sim::valkey::{Command, CommandKind, Message, NodeId};
 
-use super::addresses;
 use super::checks::Checks;
 use super::checks::exchanges::ExchangeConnection;
 use super::checks::keyspace::Query;
@@ -29,6 +28,7 @@ use super::relay::{
 };
 use super::scripts::{AfterScript, NodeScriptRunner, ScriptHost};
 use super::turn::Turn;
+use crate::addresses;
 use crate::reply::Resp;
 
 /// The servers of one scenario, for one run after another. A server is known by its index in

@@ -4,7 +4,7 @@
 //!
 //! | Module | Job |
 //! |---|---|
-//! | [`addresses`], [`command_names`], [`admin`] | IP addresses, and loopback connections to a server |
+//! | [`command_names`], [`admin`] | Renamed commands, and loopback connections to a server |
 //! | [`cluster_ids`] | Maps the IDs of cluster nodes to the scenario's nodes |
 //! | [`launch`] | Probes binaries, writes their configuration, and starts and kills processes |
 //! | [`observe`] | Derives each process's state and trace events from its log and from `INFO` |
@@ -19,7 +19,6 @@
 //! | [`test_suite`] | Records the servers that a test suite starts by itself |
 //! | [`processes`] | Implements the world's interface |
 
-mod addresses;
 mod admin;
 mod checks;
 mod cluster_ids;
@@ -38,5 +37,4 @@ mod test_suite;
 mod turn;
 mod warm_up;
 
-pub use addresses::lookup as address_of_host;
 pub(crate) use launch::VerifiedBinarySet;

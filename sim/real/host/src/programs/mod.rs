@@ -11,6 +11,7 @@ mod history;
 #[cfg(virtual_time)]
 mod journal;
 mod listener;
+#[cfg(virtual_time)]
 mod log_files;
 #[cfg_attr(not(virtual_time), path = "unavailable.rs")]
 mod machine;

@@ -8,7 +8,7 @@ use rebound_sim::results::Cause;
 use rebound_sim::scenario::Plan;
 
 use super::exchanges::quote;
-use crate::hosted::addresses;
+use crate::addresses;
 use crate::hosted::reply_count::SurplusReply;
 
 /// The time in which a server closes a connection after its last error. It does so in the same

@@ -13,8 +13,8 @@ use super::access::server_config_lines;
 use super::binary::VerifiedServerBinary;
 use super::hostnames;
 use super::padding::{LOAD_STEP, LOAD_STEP_SETTING, has_load_step_setting, padding_bytes};
+use crate::addresses::{self, bus_port};
 use crate::config_files::{cluster_settings, monitor_settings, node_settings, nodes_conf};
-use crate::hosted::addresses::{self, bus_port};
 
 pub(crate) const CONFIG_FILE: &str = "server.conf";
 /// The observer and the operator each hold a connection, which counts towards `maxclients`.

@@ -4,7 +4,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{AddressBook, NodeId};
 
-use crate::hosted::addresses;
+use crate::addresses;
 
 /// Returns those settings for a process. They precede the scenario's `server_config`.
 pub(super) fn settings(plan: &Plan, process: InstanceId) -> Vec<String> {

@@ -41,8 +41,8 @@ pub(super) use self::clock::RunClock;
 pub(super) use self::server::{
     RealServerInstance, StartMethod, StartedProcess, is_script_socket, owning_server,
 };
-use super::addresses;
 use super::cluster_ids::ClusterIds;
+use crate::addresses;
 use crate::{DebuggerAttachPoint, NodeScript, NodeScriptKind};
 
 /// The operating system resources of one run.

@@ -5,7 +5,7 @@ use std::net::SocketAddrV4;
 use rebound_sim::real::ConnectDestination;
 
 use super::RealServers;
-use crate::hosted::addresses;
+use crate::addresses;
 
 impl RealServers {
     /// Returns where a connection to `to` leads, and whether that is a cluster bus port. Returns `None`

@@ -5,8 +5,8 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Annotation;
 
+use crate::addresses;
 use crate::cluster_nodes::ClusterNodesLine;
-use crate::hosted::addresses;
 use crate::hosted::cluster_ids::ClusterIds;
 
 /// Parts of log lines that give the reason for a refusal.

@@ -6,7 +6,7 @@ use rebound_sim::valkey::{
     Addr, ClusterEvent, ClusterFailover, FailoverEnd, ManualFailoverOutcome, NodeId, Resync,
 };
 
-use crate::hosted::addresses;
+use crate::addresses;
 use crate::hosted::cluster_ids::ClusterIds;
 use crate::server_log::{
     ClusterLogEvent, NodeLogEvent, NodeMention, ReplicationLogEvent, SentinelLogEvent,

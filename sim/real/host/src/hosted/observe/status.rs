@@ -7,8 +7,8 @@ use rebound_sim::valkey::{
     Addr, AddressBook, AdvertisedSlotsAndEpoch, HASH_SLOTS, HashSlot, NodeId, ReplicationStatus,
 };
 
+use crate::addresses;
 use crate::cluster_nodes::ClusterNodesLine;
-use crate::hosted::addresses;
 use crate::hosted::cluster_ids::ClusterIds;
 use crate::info;
 use crate::reply::Resp;

@@ -36,9 +36,9 @@ pub(super) use self::operator::{
     OperatorCommand, OperatorCommandSource, OperatorConnectionId, OperatorConnections,
 };
 pub(super) use self::replies::{DecodedReplyBatch, ReplyOutcome};
-use super::addresses;
 use super::launch::{RealServers, is_script_socket, owning_server};
 use super::observe::Observers;
+use crate::addresses;
 
 /// The probability that a delivery is split across two reads.
 const SPLIT_READ: Probability = Probability::per_million(10_000);

@@ -15,7 +15,7 @@ use rebound_sim::trace::{Annotation, Event};
 use rebound_sim::valkey::{CommandKind, ErrorKind, NodeId, Reply, ServerEvent};
 
 use super::translation::translate;
-use crate::hosted::addresses;
+use crate::addresses;
 use crate::hosted::admin::AdminConnection;
 use crate::hosted::cluster_ids::ClusterIds;
 use crate::hosted::launch::RealServerInstance;

@@ -11,7 +11,7 @@ use rebound_sim::valkey::{
     RedirectKind, ReplOp, ReplicationStatus, Reply, Script, StoredValue, shard_channel,
 };
 
-use crate::hosted::addresses;
+use crate::addresses;
 use crate::reply::{Resp, answer, topology, write_of};
 
 pub(super) fn can_write(command: Command) -> bool {

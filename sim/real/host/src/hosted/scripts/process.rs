@@ -12,7 +12,7 @@ use rebound_sim::scenario::{Plan, truncate};
 use rebound_sim::sentinel;
 
 use super::missing_files::missing_name;
-use crate::hosted::addresses;
+use crate::addresses;
 use crate::hosted::launch::{RealServers, RunClock};
 use crate::hosted::observe::Observers;
 use crate::hosted::observe::annotations;

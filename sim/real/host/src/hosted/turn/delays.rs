@@ -9,7 +9,7 @@ use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{Config, LinkState};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::hosted::addresses;
+use crate::addresses;
 use crate::hosted::launch::config::CONFIG_FILE;
 use crate::hosted::launch::padding::{
     PADDED_FILES, SLOW_LOAD, SLOW_SAVE, padding_bytes, startup_load,

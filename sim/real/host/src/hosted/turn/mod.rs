@@ -16,7 +16,6 @@ use rebound_sim::text::mask_secrets;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{ProcessEvent, ServerEvent, WriteDuplicateStatus};
 
-use super::addresses;
 use super::checks::Checks;
 use super::checks::exchanges::ExchangeConnection;
 use super::checks::surplus_replies::{ReplyRecipient, SurplusOutput};
@@ -28,6 +27,7 @@ use super::relay::{
     DecodedReplyBatch, OperatorCommand, OperatorConnectionId, OperatorConnections, Relay,
     ReplyOutcome, reshard,
 };
+use crate::addresses;
 use crate::hosted::observe::annotations;
 use crate::reply::Resp;
 use crate::server_log::LogLine;

@@ -38,7 +38,7 @@ use self::log_coverage::RoleChangeLogCoverage;
 use self::min_replicas::MinReplicasRule;
 use self::resyncs::LinkResyncReader;
 use self::sentinel::{NodeAddressMap, SentinelRules};
-use crate::hosted::addresses;
+use crate::addresses;
 use crate::hosted::launch::config::CONFIG_FILE;
 use crate::hosted::launch::log_wording::LogTopic;
 use crate::hosted::launch::{RealServers, owning_server};

@@ -37,7 +37,7 @@ use super::padding::{
     may_resync_slowly, padded_snapshot, padding_bytes, startup_load,
 };
 use super::{crash_report, io_threads, modules, sanitizer};
-use crate::hosted::addresses;
+use crate::addresses;
 use crate::hosted::admin::AdminConnection;
 use crate::hosted::launch::run_files::write_error;
 use crate::server_log::LogLine;

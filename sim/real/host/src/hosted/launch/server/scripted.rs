@@ -8,7 +8,7 @@ use rebound_sim::scenario::{AccessSettings, Plan, ServerSetting, setting_name};
 use rebound_sim::sentinel::InstanceId;
 
 use super::RealServerInstance;
-use crate::hosted::addresses;
+use crate::addresses;
 use crate::hosted::launch::access::ServerAccess;
 use crate::hosted::launch::config::{self, CONFIG_FILE};
 

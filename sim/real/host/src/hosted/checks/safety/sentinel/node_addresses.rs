@@ -7,7 +7,7 @@ use rebound_sim::real::simulated_ip;
 use rebound_sim::scenario::{DnsTarget, Plan};
 use rebound_sim::sentinel::InstanceId;
 
-use crate::hosted::addresses;
+use crate::addresses;
 
 /// Maps the spellings of a node's address to one value.
 ///

@@ -12,7 +12,7 @@ use rebound_sim::valkey::{Addr, AddressBook, NodeId};
 /// The distance from a node's port to its cluster bus port (`CLUSTER_PORT_INCR`).
 const BUS_OFFSET: u16 = 10_000;
 
-pub(super) fn addr_of(plan: &Plan, ip: Ipv4Addr) -> Option<Addr> {
+pub(crate) fn addr_of(plan: &Plan, ip: Ipv4Addr) -> Option<Addr> {
     let addr = match ip.octets() {
         [192, 0, 2, low @ 1..=255] => Addr(u16::from(low) - 1),
         [198, 18, high, low] => Addr(u16::from_be_bytes([high, low])),
@@ -22,7 +22,7 @@ pub(super) fn addr_of(plan: &Plan, ip: Ipv4Addr) -> Option<Addr> {
 }
 
 /// Returns the entry of the address book at which a node or Sentinel first listens.
-pub(super) fn initial_addr(plan: &Plan, process: InstanceId) -> Addr {
+pub(crate) fn initial_addr(plan: &Plan, process: InstanceId) -> Addr {
     match process {
         InstanceId::Node(node) => AddressBook::of(node),
         InstanceId::Sentinel(sentinel) => plan.sentinel_address(sentinel),
@@ -30,25 +30,25 @@ pub(super) fn initial_addr(plan: &Plan, process: InstanceId) -> Addr {
 }
 
 /// Returns where a node or Sentinel listens.
-pub(super) fn of_process(plan: &Plan, process: InstanceId) -> SocketAddrV4 {
+pub(crate) fn of_process(plan: &Plan, process: InstanceId) -> SocketAddrV4 {
     let addr = initial_addr(plan, process);
     SocketAddrV4::new(simulated_ip(addr), plan.addresses.entry(addr).port)
 }
 
 /// Returns the cluster bus port of a node. It lies below a port that has no room for the default.
-pub(super) fn bus_port(port: u16) -> u16 {
+pub(crate) fn bus_port(port: u16) -> u16 {
     port.checked_add(BUS_OFFSET)
         .unwrap_or_else(|| port - BUS_OFFSET)
 }
 
 /// Returns the node or Sentinel that a host belongs to, or `None` for a client.
-pub(super) fn process_at(plan: &Plan, host: HostId) -> Option<InstanceId> {
+pub(crate) fn process_at(plan: &Plan, host: HostId) -> Option<InstanceId> {
     let sentinel = || plan.sentinels().find(|id| plan.sentinel_host(*id) == host);
     (plan.node_at(host).map(InstanceId::Node)).or_else(|| sentinel().map(InstanceId::Sentinel))
 }
 
 /// Returns the address from which a host opens connections.
-pub(super) fn of_host(plan: &Plan, host: HostId) -> Ipv4Addr {
+pub(crate) fn of_host(plan: &Plan, host: HostId) -> Ipv4Addr {
     if let Some(program) = plan.program_at(host) {
         return program_ip(program);
     }
@@ -61,7 +61,7 @@ pub(super) fn of_host(plan: &Plan, host: HostId) -> Ipv4Addr {
 }
 
 /// Returns the host and port by which a server knows `addr`.
-pub(super) fn host_and_port(plan: &Plan, addr: Addr) -> (String, u16) {
+pub(crate) fn host_and_port(plan: &Plan, addr: Addr) -> (String, u16) {
     let dns = &plan.dns;
     // Cluster nodes meet and replicate by IP address, whatever they announce to clients.
     let by_name = dns.uses_hostnames && plan.cluster.is_none();
@@ -74,7 +74,7 @@ pub(super) fn host_and_port(plan: &Plan, addr: Addr) -> (String, u16) {
 
 /// Like [`host_and_port`], but as the node announces itself to its primary. `FAILOVER TO` accepts
 /// only that spelling (`findReplica`, 8.0.1, replication.c:4739).
-pub(super) fn announced_host_and_port(plan: &Plan, addr: Addr) -> (String, u16) {
+pub(crate) fn announced_host_and_port(plan: &Plan, addr: Addr) -> (String, u16) {
     let (host, port) = host_and_port(plan, addr);
     let settings = (plan.addresses.node(addr))
         .and_then(|node| plan.real.node_settings.get(usize::from(node.0)));
@@ -94,7 +94,7 @@ pub fn lookup(plan: &Plan, host: &str) -> Option<Addr> {
 }
 
 /// Returns the node or Sentinel at a host that a server has named.
-pub(super) fn process_named(plan: &Plan, host: &str, port: u16) -> Option<InstanceId> {
+pub(crate) fn process_named(plan: &Plan, host: &str, port: u16) -> Option<InstanceId> {
     let addr = lookup_with_port(plan, host, port)?;
     process_listening(plan, addr).or_else(|| {
         // A load balancer identifies the node that announces it.
@@ -108,7 +108,7 @@ pub(super) fn process_named(plan: &Plan, host: &str, port: u16) -> Option<Instan
 }
 
 /// Returns the Sentinel on a node's machine, if `port` is not that of the node.
-pub(super) fn sidecar_at(plan: &Plan, process: InstanceId, port: u16) -> Option<InstanceId> {
+pub(crate) fn sidecar_at(plan: &Plan, process: InstanceId, port: u16) -> Option<InstanceId> {
     let is_sentinel = |process: &InstanceId| matches!(process, InstanceId::Sentinel(_));
     let sidecar = plan
         .zones
@@ -121,7 +121,7 @@ pub(super) fn sidecar_at(plan: &Plan, process: InstanceId, port: u16) -> Option<
 }
 
 /// Like [`lookup`], for a host that a node may share with a Sentinel.
-pub(super) fn lookup_with_port(plan: &Plan, host: &str, port: u16) -> Option<Addr> {
+pub(crate) fn lookup_with_port(plan: &Plan, host: &str, port: u16) -> Option<Addr> {
     let addr = lookup(plan, host)?;
     let sidecar = process_listening(plan, addr).and_then(|process| sidecar_at(plan, process, port));
     Some(sidecar.map_or(addr, |sentinel| initial_addr(plan, sentinel)))
@@ -136,7 +136,7 @@ fn process_listening(plan: &Plan, addr: Addr) -> Option<InstanceId> {
 }
 
 /// Returns what listens at `to`, and whether it is a cluster bus port.
-pub(super) fn resolve_destination(
+pub(crate) fn resolve_destination(
     plan: &Plan,
     to: SocketAddrV4,
 ) -> Option<(ConnectDestination, bool)> {
@@ -157,7 +157,7 @@ pub(super) fn resolve_destination(
 
 /// Returns the 40-digit ID of the node or Sentinel with this index, after it has lost its volume
 /// `incarnation` times.
-pub(super) fn process_id(index: u16, incarnation: u32) -> String {
+pub(crate) fn process_id(index: u16, incarnation: u32) -> String {
     format!("{incarnation:08x}{}", &cluster_id(NodeId(index))[8..])
 }
 
@@ -172,7 +172,7 @@ fn parse_id(id: &str) -> Option<(u16, u32)> {
 }
 
 /// Returns the index behind a [`process_id`].
-pub(super) fn index_of_id(id: &str) -> Option<u16> {
+pub(crate) fn index_of_id(id: &str) -> Option<u16> {
     parse_id(id).map(|(index, _)| index)
 }
 
@@ -185,7 +185,7 @@ fn node_with_id(plan: &Plan, id: &str) -> Option<NodeId> {
 
 /// Replaces the IP addresses and cluster node IDs in a log line with the scenario's names. The second
 /// ID of node `a` becomes `a#2`.
-pub(super) fn with_names(plan: &Plan, line: &str) -> String {
+pub(crate) fn with_names(plan: &Plan, line: &str) -> String {
     let is_separator = |c: char| !c.is_ascii_alphanumeric() && c != '.';
     let mut named = String::with_capacity(line.len());
     for part in line.split_inclusive(is_separator) {
