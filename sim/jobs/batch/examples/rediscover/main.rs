@@ -13,7 +13,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use rebound_batch::available_threads;
-use rebound_sim::results::SweepReport;
+use rebound_sim::results::{CheckId, SweepReport};
 use rebound_sim::scenario::{Plan, load, version_named};
 use rebound_sim::valkey::InjectedDefect;
 use serde::{Deserialize, Serialize};
@@ -132,6 +132,10 @@ impl Wanted {
         reports.retain(|report| !report.scenario.starts_with("anything"));
         for report in reports {
             for (check, causes) in &report.causes {
+                // That check says what a run has not shown, which is no hazard.
+                if check == CheckId::NotJudged.name() {
+                    continue;
+                }
                 for cause in causes.keys() {
                     wanted.hazard(&report.scenario, &report.version, check, cause)?;
                 }
