@@ -15,7 +15,7 @@ from referee import EXIT_CODES, Referee, find_binary
 from referee_cases import generate
 
 # The evidence of each of these cases leaves one right result, and narrow bounds for the figures.
-CASES = [1, 2, 7, 19, 500, 502, 504, 506, 509, 510, 511, 515, 517, 518]
+CASES = [1, 2, 7, 19, 500, 502, 504, 506, 509, 510, 515, 517, 518, 524]
 COUNTS = ("lost_writes", "duplicates", "lost_messages")
 # Half of a shorter outage can be within the referee's tolerance.
 MIN_SCALED_OUTAGE_NS = 300_000_000
