@@ -87,7 +87,7 @@ drill sentinel.conf --drill quick-restart --clients 1 --seeds 1 -j 1 --no-advice
 drill sentinel.conf --drill quick-restart,split-brain,crash --clients 1 --seeds 1 -j 1 --format json
 drill sentinel.conf --drill split-brain --clients 1 --seeds 1 -j 1 --no-advice --max-lost-writes 0 --accept split-brain:lost-write --format json
 explore scenarios/small.json --clients 1 --commands 1 -j 1 --format json
-drill --platform elasticache --client ioredis --clients 1 --drill extended --no-variations --seeds 1 --format json
+drill --platform elasticache --client ioredis --clients 1 --drill all --no-variations --seeds 1 --format json
 libraries --format json
 merge audit-hazard-state.json --format json
 merge shard-1.json shard-2.json --format json
@@ -117,7 +117,9 @@ versions --format json";
 #[ignore = "needs a real server: run .ci/record-release"]
 fn the_current_binary_writes_all_fixtures() {
     let release = Release::named(TEMPLATE);
-    let expected_files = names(&release.path(""));
+    let mut expected_files = names(&release.path(""));
+    // `init` runs no drills, so it has no folder of findings.
+    expected_files.retain(|name| name != "rebound-init");
     write_stored_files(&release);
     let offered = Offered::observe(&release, OUTPUTS.lines());
     let text = serde_json::to_string_pretty(&offered).expect("JSON");
@@ -131,10 +133,8 @@ fn the_current_binary_writes_all_fixtures() {
     release.expect("merge shard-test-1.json shard-test-2.json", &[1]);
 
     let files = names(&release.path(""));
-    assert!(
-        expected_files.iter().all(|it| files.contains(it)),
-        "{files:?}"
-    );
+    let missing = expected_files.iter().filter(|name| !files.contains(name));
+    assert_eq!(Vec::from_iter(missing), [""; 0]);
     let offered = release.json("offered.json");
     for (line, shape) in offered["outputs"].as_object().expect("an object") {
         assert_ne!(shape["paths"], json!({}), "`{line}` printed nothing");
@@ -163,7 +163,10 @@ fn write_stored_files(release: &Release) {
     for line in STORED.lines() {
         let (command, file) = line.split_once(" > ").unzip();
         let command = command.unwrap_or(line).replace("SERVER", "./valkey-server");
-        let outcome = release.expect(&command, &[0, 1]);
+        // Without a server, `check` skips the template's seed of real servers, and is inconclusive.
+        let skips_a_seed = line.starts_with("check") && !line.contains("SERVER");
+        let codes: &[i32] = if skips_a_seed { &[0, 1, 3] } else { &[0, 1] };
+        let outcome = release.expect(&command, codes);
         if let Some(file) = file {
             write(file, &outcome.stdout);
         }
