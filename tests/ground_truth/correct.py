@@ -126,6 +126,9 @@ class Client:
                 if not is_asking:
                     self.primaries[shard] = address
             else:
+                if code == "CLUSTERDOWN":
+                    # A node in the minority does not learn of a promotion.
+                    self.seeds.append(self.seeds.pop(0))
                 if code != "READONLY" or not commits("ignores-readonly"):
                     self.disconnect(shard, address)
                 break
