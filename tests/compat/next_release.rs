@@ -14,11 +14,12 @@ use crate::machine_paths;
 use crate::release::{Release, copy_tree, fixtures};
 
 /// The release whose inputs every later release uses too.
-const TEMPLATE: &str = "905181a";
+const TEMPLATE: &str = "b33b1f9";
 
 /// The files that people or real servers wrote. The commands below write all others.
-const INPUTS: [&str; 9] = [
+const INPUTS: [&str; 10] = [
     "scenarios",
+    "ruled",
     "failing",
     "pinned",
     "pinned.py",
@@ -62,6 +63,9 @@ test --mode standalone --failover planned,crash --version 9.1 -j 1 --keep tested
 test --mode standalone --failover planned,crash --version 9.1 -j 1 --keep tested --shard 1/2 --resume shard-test-1.json -- /usr/bin/env python3 pinned.py
 test --mode standalone --failover planned,crash --version 9.1 -j 1 --keep tested --shard 2/2 --resume shard-test-2.json -- /usr/bin/env python3 pinned.py
 shrink scenarios/small.json -j 1 --out shrunk.json
+shrink ruled/held.yaml -j 1 --out shrunk.yaml
+check ruled/held.yaml --keep --seed 1 -j 1
+init --out starter.yaml
 serve scenarios/small.json --record session.json -- /usr/bin/env python3 client.py
 init --clients 2 --drill crash --out drill.json
 init --clients 2 --drill crash --out drill.yaml
@@ -117,9 +121,7 @@ versions --format json";
 #[ignore = "needs a real server: run .ci/record-release"]
 fn the_current_binary_writes_all_fixtures() {
     let release = Release::named(TEMPLATE);
-    let mut expected_files = names(&release.path(""));
-    // `init` runs no drills, so it has no folder of findings.
-    expected_files.retain(|name| name != "rebound-init");
+    let expected_files = names(&release.path(""));
     write_stored_files(&release);
     let offered = Offered::observe(&release, OUTPUTS.lines());
     let text = serde_json::to_string_pretty(&offered).expect("JSON");

@@ -289,10 +289,28 @@ fn the_yaml_of_init_gives_the_trace_of_its_json() {
 fn the_scenario_that_a_drill_saved_still_loses_its_writes() {
     for release in Release::with("rebound-drill") {
         let saved = files::list(&release.path("rebound-drill"), &["json"]).unwrap();
-        let name = saved[0].file_name().unwrap().display();
+        let names = saved.iter().map(|path| path.file_name().unwrap().display());
+        let mut names = names.map(|name| name.to_string());
+        let name = names.find(|name| name.starts_with("quick-restart-"));
 
-        let run = release.report(&format!("run rebound-drill/{name} --no-advice"), 1);
+        let line = format!("run rebound-drill/{} --no-advice", name.unwrap());
+        let run = release.report(&line, 1);
         assert!(run["writes"]["lost"].as_u64() > Some(0), "{run}");
+    }
+}
+
+#[test]
+fn a_stated_rule_and_a_starter_keep_their_results() {
+    for release in Release::with("ruled") {
+        assert!(has_bounce(
+            &release.report("run ruled/held.yaml --no-advice", 1)
+        ));
+        assert!(has_bounce(
+            &release.report("run shrunk.yaml --no-advice", 1)
+        ));
+        release.expect("check ruled/held.yaml", &[0, 6]);
+        let starter = release.report("run starter.yaml --no-advice", 1);
+        assert!(starter["writes"]["lost"].as_u64() > Some(0), "{starter}");
     }
 }
 

@@ -40,7 +40,7 @@ pub use row::RowJudgement;
 /// The version of the facts, rules and advice behind a stored row. A checkpoint's rows are reused
 /// only in the same version. These change in every release, even if the model version stays, so
 /// `.ci/record-release` raises it.
-pub const JUDGE_VERSION: u32 = 4;
+pub const JUDGE_VERSION: u32 = 5;
 
 /// Judges one failover.
 pub fn judge(facts: &TrialFacts, policy: &TrialPolicy) -> TrialJudgement {

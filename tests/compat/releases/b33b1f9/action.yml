@@ -1,4 +1,4 @@
-# Runs Rebound in a workflow of GitHub Actions; docs/reference/ci-formats.md explains it,
+# Runs Rebound in a workflow of GitHub Actions; docs/results.md#write-reports explains it,
 # docs/examples/rebound.yml is a workflow to copy. Nothing is uploaded from here.
 #
 # What a caller hands in reaches the scripts as environment variables, never as text of theirs:
@@ -24,13 +24,10 @@ inputs:
     description: "sweep: the scenario's file; audit: a scenario to search instead of all setups; test: a drill"
     default: ""
   seeds:
-    description: "sweep, compare, audit: the seeds A..B, from A up to but not including B"
+    description: "sweep, compare, audit: the seeds A..B, from A up to but not including B; empty for Rebound's own choice"
     default: ""
   server-version:
     description: "test, sweep: the version to simulate, in quotes because YAML reads 9.0 as a number; empty for the scenario's own choice"
-    default: ""
-  behaviour:
-    description: "The earlier name of server-version"
     default: ""
   server:
     description: "A valkey-server or redis-server to run in virtual time; empty for the model, which an audit cannot use"
@@ -51,10 +48,10 @@ inputs:
     description: "test: the failures that do not fail the step, as FAILOVER or FAILOVER:CHECK, one per line"
     default: ""
   since:
-    description: "test, sweep: earlier JSON results with which findings are compared, oldest first and one per line"
+    description: "test, sweep: earlier JSON results, oldest first and one per line; only what is new or worse then fails the step"
     default: ""
   exit-zero-on-findings:
-    description: "test, sweep: known to fail only on findings that the last result in since lacks, or all to fail on none"
+    description: "test, sweep: all to fail on no finding, unless since shows that one is new or worse"
     default: ""
   options:
     description: "Further options, one per line and without quotes, such as --env=TOKEN or --start-script=./start.sh"
@@ -124,7 +121,7 @@ runs:
         BASELINE: ${{ inputs.baseline }}
         DIFF: ${{ inputs.diff }}
         SUITE: ${{ inputs.suite }}
-        BEHAVIOUR: ${{ inputs.server-version || inputs.behaviour }}
+        SERVER_VERSION: ${{ inputs.server-version }}
         MAX_REGRESSION: ${{ inputs.max-regression }}
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
@@ -190,9 +187,6 @@ runs:
             if [ -z "$SCENARIO" ]; then
                 refuse "The input scenario is missing: a sweep is of a file, such as scenarios/a.json."
             fi
-            if [ -z "$SEEDS" ]; then
-                refuse "The input seeds is missing: a sweep is over a range, such as 0..1000."
-            fi
             ;;
         audit)
             if [ -z "$SERVER" ]; then
@@ -201,7 +195,7 @@ runs:
             if [ -n "$PROGRAM$PROGRAMS" ]; then
                 refuse "The inputs program and programs are for test, check and sweep: an audit has its own clients."
             fi
-            if [ -n "$BEHAVIOUR" ]; then
+            if [ -n "$SERVER_VERSION" ]; then
                 refuse "The input server-version is for a sweep: an audit runs the build in server."
             fi
             if ! xargs true <<< "$SUITE" 2> /dev/null; then
@@ -212,7 +206,7 @@ runs:
             if [ -z "$SERVER" ] || [ -z "$BASELINE" ]; then
                 refuse "The input server or baseline is missing: the benchmark is of two builds."
             fi
-            if [ -n "$SCENARIO$PROGRAM$PROGRAMS$BEHAVIOUR$SUITE" ]; then
+            if [ -n "$SCENARIO$PROGRAM$PROGRAMS$SERVER_VERSION$SUITE" ]; then
                 refuse "The benchmark has its own failovers: remove scenario, program, programs, server-version and suite."
             fi
             ;;
@@ -227,7 +221,7 @@ runs:
         *) refuse "The input command is not compare, test, check, sweep or audit." ;;
         esac
         if [ "$COMMAND" = check ]; then
-            unused server-version "$BEHAVIOUR" ""
+            unused server-version "$SERVER_VERSION" ""
             unused max-time "$MAX_TIME" ""
         else
             unused scenarios "$SCENARIOS" scenarios
@@ -290,7 +284,7 @@ runs:
         BASELINE: ${{ inputs.baseline }}
         DIFF: ${{ inputs.diff }}
         SUITE: ${{ inputs.suite }}
-        BEHAVIOUR: ${{ inputs.server-version || inputs.behaviour }}
+        SERVER_VERSION: ${{ inputs.server-version }}
         MAX_REGRESSION: ${{ inputs.max-regression }}
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
@@ -347,7 +341,7 @@ runs:
             each_line --since= "$SINCE"
             option --exit-zero-on-findings "$EXIT_ZERO_ON_FINDINGS"
             option --server "$SERVER"
-            option --version "$BEHAVIOUR"
+            option --version "$SERVER_VERSION"
             option --max-time "$MAX_TIME"
             option --program "${PROGRAM:+app=$PROGRAM}"
             each_line --program= "$PROGRAMS"
@@ -365,7 +359,7 @@ runs:
             option --seeds "$SEEDS"
             each_line --since= "$SINCE"
             option --exit-zero-on-findings "$EXIT_ZERO_ON_FINDINGS"
-            option --version "$BEHAVIOUR"
+            option --version "$SERVER_VERSION"
             option --fail-on "$FAIL_ON"
             option --program "${PROGRAM:+clients=$PROGRAM}"
             each_line --program= "$PROGRAMS"
