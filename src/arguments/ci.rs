@@ -153,8 +153,9 @@ impl CiArguments {
 /// Returns whether `path` is the job summary of a GitHub runner, which other commands also append
 /// to.
 pub(super) fn is_step_summary(path: &Path) -> bool {
-    std::env::var_os("GITHUB_STEP_SUMMARY")
-        .is_some_and(|summary| !summary.is_empty() && files::are_same(Path::new(&summary), path))
+    let summary = std::env::var_os("GITHUB_STEP_SUMMARY").unwrap_or_default();
+    let is_named = !summary.is_empty() && files::are_same(Path::new(&summary), path);
+    is_named && !files::is_written_in_place(path)
 }
 
 pub(super) fn open_for_append(path: &Path) -> Result<File, Failure> {

@@ -11,7 +11,7 @@ use crate::output::print_warning;
 use crate::{saved_runs, writer};
 
 /// Saves a scenario under a name that has a hash of its contents, so an existing file stays.
-pub fn save(file: &str, scenario: &Value) -> Result<(), Failure> {
+fn save(file: &str, scenario: &Value) -> Result<(), Failure> {
     let file = Path::new(file);
     if file.exists() {
         return Ok(());
@@ -20,7 +20,7 @@ pub fn save(file: &str, scenario: &Value) -> Result<(), Failure> {
     writer::write_scenario(file, scenario)
 }
 
-/// Saves each file with its scenario, for a command whose result needs no writable folder.
+/// Saves each file with its scenario. A failure is only a warning, so that the verdict stands.
 pub fn save_or_warn<'a>(scenarios: impl IntoIterator<Item = (&'a str, &'a Value)>) {
     let saved = scenarios
         .into_iter()

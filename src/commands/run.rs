@@ -77,10 +77,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         explained.explanation.fix =
             find_fix(&case, &explained.report, &explained.explanation, out)?;
     }
+    let mut page_written = Ok(());
     if let (Some(path), Some(collector)) = (&arguments.html, page_collector) {
         let finish = || collector.finish(explained.clone(), chart.clone());
         let run = out.with_spinner(&case.title(), finish)?;
-        writer::write_report(path, page(&ReportDocument::Run(Box::new(run)), &[]))?;
+        page_written = writer::write_report(path, page(&ReportDocument::Run(Box::new(run)), &[]));
     }
 
     // The search for a fix needs the idle time around an outage, which is no part of it.
@@ -118,6 +119,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         out.text(&run::document(out.view(), report, &context).text(out.view()))?;
     }
 
+    // A full disk must not cost the printed result too.
+    page_written?;
     Ok(match (Exit::of_run(report), arguments.fail_on.owners()) {
         (Exit::Flagged, Some(owners)) => report.verdict_for(owners).into(),
         (exit, _) => exit,

@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::exit::Failure;
-pub use recognition::{FileContent, read_head, recognise, recognise_text};
+pub use recognition::{FileContent, content_at_risk, read_head, recognise, recognise_text};
 pub use unfinished::{describe_kept_files, mark_unfinished, written_path};
 
 /// The kind of an output, which decides what it may replace.
@@ -108,7 +108,7 @@ pub fn write(path: &Path, kind: OutputKind, contents: impl AsRef<[u8]>) -> Resul
         path.to_owned()
     };
 
-    let content = recognise(path);
+    let content = content_at_risk(path);
     if !kind.may_replace(content) {
         return Err(Failure::usage(format!(
             "cannot write {}: it is {content}; move it, or choose another place for the output",
@@ -156,7 +156,7 @@ pub fn write_copy(
     write(path, kind, contents)?;
 
     // The path may name a device, whose permissions are not ours to change.
-    if !path.is_file() {
+    if files::is_written_in_place(path) {
         return Ok(());
     }
     fs::metadata(source)

@@ -9,6 +9,7 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
 use rebound_batch::check::regression_file;
+use rebound_batch::files;
 use rebound_import::files::is_deployment_file;
 use rebound_sim::scenario::to_yaml;
 use rebound_stored::decode;
@@ -126,6 +127,15 @@ pub fn recognise(path: &Path) -> FileContent {
         .or_else(|| by_name(&target))
         .or_else(|| by_name(path))
         .unwrap_or(FileContent::Unknown)
+}
+
+/// Returns the content that a write to `path` would replace.
+pub fn content_at_risk(path: &Path) -> FileContent {
+    if files::is_written_in_place(path) {
+        FileContent::Nothing
+    } else {
+        recognise(path)
+    }
 }
 
 /// Like [`recognise`], for a text without a file name.

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::recognition::{FileContent, recognise};
+use super::recognition::{FileContent, content_at_risk};
 
 static IS_UNFINISHED: AtomicBool = AtomicBool::new(false);
 static KEPT_FILES: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
@@ -26,7 +26,7 @@ pub fn mark_unfinished() {
 /// Returns the file that gets the result `contents`, which are meant for `path`.
 pub(super) fn choose_path(path: &Path, contents: &[u8]) -> PathBuf {
     if IS_UNFINISHED.load(Ordering::SeqCst)
-        && recognise(path) != FileContent::Nothing
+        && content_at_risk(path) != FileContent::Nothing
         && !fs::read(path).is_ok_and(|earlier| earlier == contents)
     {
         kept_files().insert(path.to_owned());

@@ -14,7 +14,7 @@ use rebound_batch::files;
 
 use super::{ScenarioSource, ci, spellings, stdin};
 use crate::exit::Failure;
-use crate::writer::{FileContent, OutputKind, recognise};
+use crate::writer::{FileContent, OutputKind, content_at_risk};
 pub use roles::{PathRole, role};
 
 /// An option that names an output file.
@@ -29,6 +29,13 @@ pub struct OutputOption<'a> {
 impl OutputOption<'_> {
     fn is_appended(&self) -> bool {
         self.name == "summary" && ci::is_step_summary(self.path)
+    }
+
+    /// Returns whether one of the two outputs would replace the other.
+    fn collides_with(&self, other: &OutputOption<'_>) -> bool {
+        let are_streams =
+            files::is_written_in_place(self.path) && files::is_written_in_place(other.path);
+        !are_streams && is_same_file(self.path, other.path)
     }
 }
 
@@ -93,7 +100,7 @@ impl<'a> CommandPaths<'a> {
             self.check_replaceable(output)?;
 
             let mut earlier = self.outputs[..index].iter();
-            if let Some(other) = earlier.find(|other| is_same_file(other.path, output.path)) {
+            if let Some(other) = earlier.find(|other| other.collides_with(output)) {
                 return Err(Failure::usage(format!(
                     "--{} and --{} both name {}: expected a file for each",
                     other.name,
@@ -120,7 +127,7 @@ impl<'a> CommandPaths<'a> {
     fn check_replaceable(&self, output: &OutputOption<'_>) -> Result<(), Failure> {
         let name = output.name;
         let shown = output.path.display();
-        let content = recognise(output.path);
+        let content = content_at_risk(output.path);
 
         if self.destroys_input(output, content) {
             return Err(Failure::usage(format!(

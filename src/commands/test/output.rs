@@ -34,25 +34,21 @@ pub fn print(
     out.report(report, |out| {
         suite_terminal::document(out.view(), report, offer.as_deref()).text(out.view())
     })?;
-    save_scenarios(report, exit)?;
+    save_scenarios(report);
     record_runs(report);
     Ok(exit)
 }
 
-fn save_scenarios(report: &TestReport, exit: Exit) -> Result<(), Failure> {
+fn save_scenarios(report: &TestReport) {
+    let mut scenarios = Vec::new();
     for (program, result) in report.results() {
         let file = program.file_without_finding(result);
-        replay_files::save_or_warn(file.as_deref().zip(result.scenario.as_ref()));
+        scenarios.extend(file.zip(result.scenario.as_ref()));
+        for finding in result.findings() {
+            scenarios.push((finding.file.clone(), &finding.scenario));
+        }
     }
-
-    let findings = report.results().flat_map(|(_, result)| result.findings());
-    let mut scenarios = findings.map(|finding| (finding.file.as_str(), &finding.scenario));
-    // A test that passes needs no writable folder.
-    if exit == Exit::Clean {
-        replay_files::save_or_warn(scenarios);
-        return Ok(());
-    }
-    scenarios.try_for_each(|(file, scenario)| replay_files::save(file, scenario))
+    replay_files::save_or_warn(scenarios.iter().map(|(file, scenario)| (&**file, *scenario)));
 }
 
 fn record_runs(report: &TestReport) {

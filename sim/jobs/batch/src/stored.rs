@@ -99,9 +99,9 @@ pub fn combine(
     let Some(first) = files.first() else {
         return Err(Error::Input("expected results to merge".to_owned()));
     };
-    if let Some(out) = out {
-        files::probe(out)?;
-    }
+    out.map(files::probe).transpose()?;
+    let _writer_lock = out.map(files::lock_as_only_writer).transpose()?;
+
     match job_of(first)? {
         CheckpointedJob::Sweep => merge_and_report(files, out, |sum| report_sweep(sum, find)),
         CheckpointedJob::Comparison => {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use super::file::{self, CheckpointFile, CheckpointedJobState};
 use super::origin::CheckpointBuildInfo;
 use crate::error::Error;
-use crate::files::{self, FileError};
+use crate::files::{self, FileError, FileLock};
 use crate::observer::ProgressListener;
 
 /// The shortest interval between two writes.
@@ -20,6 +20,7 @@ const SAVE_COST_FACTOR: u32 = 20;
 pub struct Checkpointer<T> {
     pub state: T,
     file: Option<CheckpointFile>,
+    _writer_lock: Option<FileLock>,
     /// The error of the latest write, if it failed.
     failure: Option<FileError>,
     next_save: Instant,
@@ -29,18 +30,28 @@ impl<T: CheckpointedJobState> Checkpointer<T> {
     /// Starts from the empty `state`, and adds the results in the file at `path` if it exists.
     ///
     /// # Errors
-    /// If the file belongs to another job, is damaged, or could never be written.
+    /// If the file belongs to another job, is damaged, has another writer, or could never be written.
     pub fn open(path: Option<&Path>, mut state: T) -> Result<Self, Error> {
-        path.map(files::probe).transpose()?;
+        let mut writer_lock = None;
+        if let Some(path) = path {
+            files::probe(path)?;
+            writer_lock = files::lock_as_only_writer(path)?;
+        }
+
         let file = path.map(|path| CheckpointFile::to_resume(path, T::JOB));
         // A device such as /dev/null holds no checkpoint, whatever can be read from it.
         if let Some(file) = file.as_ref().filter(|file| file.path.is_file()) {
+            if files::is_written_in_place(&file.path) {
+                let why = "it is open as a descriptor, but each save must replace it";
+                return Err(file.refusal(why));
+            }
             let saved = file.read_matching(&CheckpointBuildInfo::current(), &state)?;
             state.resume(saved, file)?;
         }
         Ok(Checkpointer {
             state,
             file,
+            _writer_lock: writer_lock,
             failure: None,
             next_save: Instant::now() + SAVE_INTERVAL,
         })

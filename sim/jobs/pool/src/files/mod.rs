@@ -1,7 +1,9 @@
-//! File input and output. Writes are atomic: they go to a temporary file that is then renamed.
+//! File input and output. A regular file is replaced atomically.
 
+mod destination;
 mod limits;
-mod update_lock;
+mod locks;
+mod replacement;
 
 use std::borrow::Cow;
 use std::fmt;
@@ -14,8 +16,10 @@ use rebound_stored::decode;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+pub use destination::is_written_in_place;
+use destination::{Destination, resolve_links, write_to_descriptor};
 pub(crate) use limits::BoundedReader;
-pub use update_lock::lock_for_update;
+pub use locks::{FileLock, lock_as_only_writer, lock_for_update};
 
 /// A file that cannot be read or written. The message names the file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -36,7 +40,7 @@ impl FileError {
                 FileError::cannot_write(path, format!("there is no folder {}", folder.display()))
             }
             // This error quotes the temporary file's name, which would confuse the user.
-            None if error.get_ref().is_some() => {
+            None if error.get_ref().is_some() && error.kind() != std::io::ErrorKind::Other => {
                 FileError::cannot_write(path, std::io::Error::from(error.kind()))
             }
             None => FileError::cannot_write(path, error),
@@ -52,80 +56,6 @@ fn folder(path: &Path) -> PathBuf {
     match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent.to_owned(),
         Some(_) | None => PathBuf::from("."),
-    }
-}
-
-/// The prefix and suffix of temporary files.
-const TEMPORARY_AFFIXES: (&str, &str) = (".rebound-", ".unfinished");
-
-/// Creates a temporary file next to `path`, and removes those that killed processes left behind. Its
-/// permissions are at most those of the file at `path`, or else those of an ordinary new file.
-///
-/// The file is locked. The kernel releases the lock however the writer ends, so an unlocked
-/// temporary file is known to be abandoned.
-fn create_temporary(path: &Path) -> std::io::Result<tempfile::NamedTempFile> {
-    let folder = folder(path);
-    remove_abandoned(&folder);
-    let mut builder = tempfile::Builder::new();
-    builder
-        .prefix(TEMPORARY_AFFIXES.0)
-        .suffix(TEMPORARY_AFFIXES.1);
-    #[cfg(unix)]
-    {
-        use std::os::unix::fs::PermissionsExt;
-        let mode = std::fs::metadata(path).map_or(0o666, |old| old.permissions().mode() & 0o666);
-        builder.permissions(std::fs::Permissions::from_mode(mode));
-    }
-    loop {
-        let file = builder.tempfile_in(&folder)?;
-        // If the file system has no locks, `remove_abandoned` removes nothing either.
-        let _ = file.as_file().lock();
-        // Another process may have removed the file before it was locked.
-        if file.path().exists() {
-            return Ok(file);
-        }
-    }
-}
-
-/// Gives `file` the mode and the owner of the file at `path`, if there is one.
-#[cfg(unix)]
-fn inherit_access(file: &File, path: &Path) {
-    use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
-
-    let Ok(old) = std::fs::metadata(path) else {
-        return;
-    };
-
-    // Only root may change the owner, but any member of the group may keep the group.
-    if fchown(file, Some(old.uid()), Some(old.gid())).is_err() {
-        let _ = fchown(file, None, Some(old.gid()));
-    }
-    // Some file systems have no modes. The temporary file is no more open than the old one anyway.
-    let _ = file.set_permissions(std::fs::Permissions::from_mode(old.mode() & 0o777));
-}
-
-/// Removes the temporary files whose writers were killed.
-fn remove_abandoned(folder: &Path) {
-    let Ok(entries) = std::fs::read_dir(folder) else {
-        // A folder can be writable without being readable.
-        return;
-    };
-    for entry in entries.flatten() {
-        let name = entry.file_name();
-        let name = name.to_string_lossy();
-        let unfinished =
-            name.starts_with(TEMPORARY_AFFIXES.0) && name.ends_with(TEMPORARY_AFFIXES.1);
-        if !unfinished || !entry.file_type().is_ok_and(|kind| kind.is_file()) {
-            continue;
-        }
-        let path = entry.path();
-        let file = File::options().write(true).open(&path);
-        // Holding the lock during the removal keeps the file's writer from taking it in between.
-        if let Ok(file) = file
-            && file.try_lock().is_ok()
-        {
-            let _ = std::fs::remove_file(path);
-        }
     }
 }
 
@@ -167,18 +97,14 @@ pub fn list(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBuf>, FileErro
     Ok(found)
 }
 
-/// Resolves symbolic links, so that a write replaces the target and not the link.
-fn resolve_links(path: &Path) -> PathBuf {
-    std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned())
-}
-
 /// Returns whether two paths refer to the same file, which need not exist yet.
 pub fn are_same(one: &Path, other: &Path) -> bool {
     let whole = |path: &Path| std::path::absolute(resolve_links(path)).ok();
     one == other || whole(one).is_some_and(|one| Some(one) == whole(other))
 }
 
-/// Writes `contents` to `path` atomically. A file that it replaces keeps its mode.
+/// Writes `contents` to `path`. A regular file is replaced atomically and keeps its mode. A
+/// descriptor, a pipe or a device is written in place.
 ///
 /// # Errors
 /// If the file cannot be written. Its previous contents are then intact.
@@ -187,20 +113,16 @@ pub fn write(path: &Path, contents: &[u8]) -> Result<(), FileError> {
     if path.is_dir() {
         return Err(failed(std::io::ErrorKind::IsADirectory.into()));
     }
-    if is_special(path) {
-        let device = File::options().write(true).open(path);
-        return device
-            .and_then(|mut device| device.write_all(contents))
-            .map_err(failed);
-    }
-    let path = resolve_links(path);
-    let mut file = create_temporary(&path).map_err(failed)?;
-    file.write_all(contents).map_err(failed)?;
-    #[cfg(unix)]
-    inherit_access(file.as_file(), &path);
-    file.as_file().sync_all().map_err(failed)?;
-    file.persist(&path).map_err(|error| failed(error.error))?;
-    Ok(())
+
+    let written = match Destination::of(path) {
+        Destination::Descriptor(descriptor) => write_to_descriptor(descriptor, contents),
+        Destination::Stream(path) => {
+            let stream = File::options().append(true).open(path);
+            stream.and_then(|mut stream| stream.write_all(contents))
+        }
+        Destination::File(target) => replacement::replace(&target, contents),
+    };
+    written.map_err(failed)
 }
 
 /// Writes `value` to `path` atomically, as pretty-printed JSON.
@@ -223,14 +145,14 @@ pub fn probe(path: &Path) -> Result<(), FileError> {
     if path.is_dir() {
         return Err(FileError::cannot_write(path, "it is a folder"));
     }
-    if is_special(path) {
-        return Ok(());
-    }
-    match create_temporary(&resolve_links(path)) {
-        Ok(_) => Ok(()),
-        Err(error) if error.kind() == std::io::ErrorKind::StorageFull => Ok(()),
-        Err(error) => Err(FileError::cannot_create(path, &error)),
-    }
+
+    let probed = match Destination::of(path) {
+        Destination::Descriptor(descriptor) => write_to_descriptor(descriptor, &[]),
+        // Opening a pipe waits for its reader.
+        Destination::Stream(_) => Ok(()),
+        Destination::File(target) => replacement::probe(&target),
+    };
+    probed.map_err(|error| FileError::cannot_create(path, &error))
 }
 
 /// Creates `folder` if it is missing, and checks that it is writable.
@@ -240,7 +162,10 @@ pub fn probe(path: &Path) -> Result<(), FileError> {
 pub fn prepare_folder(folder: &Path) -> Result<(), FileError> {
     std::fs::create_dir_all(folder)
         .map_err(|error| FileError(format!("cannot create {}: {error}", folder.display())))?;
-    probe(&folder.join("file"))
+    replacement::probe_folder(folder).map_err(|error| {
+        let why = std::io::Error::from(error.kind());
+        FileError(format!("cannot write in {}: {why}", folder.display()))
+    })
 }
 
 /// Opens a file for reading. Unlike `File::open`, this refuses a folder.
@@ -364,30 +289,4 @@ pub(crate) fn parse_json<T: DeserializeOwned>(
             path.display()
         ))
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_abandoned_temporary_files_are_removed() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = |name: &str| folder.path().join(name);
-        let living = create_temporary(&path("state.json")).expect("a new file");
-        let others = ["notes", ".rebound-notes", "x.unfinished"].map(path);
-        for name in &others {
-            std::fs::write(name, "mine").expect("a new file");
-        }
-        // A killed process leaves its file behind, unlocked.
-        let killed = path(".rebound-a1B2c3.unfinished");
-        std::fs::write(&killed, "half a st").expect("a new file");
-        write(&path("state.json"), b"whole").expect("a written file");
-        assert!(!killed.exists());
-        assert!(living.path().exists());
-        assert!(others.iter().all(|path| path.exists()));
-        drop(living);
-        let names = std::fs::read_dir(folder.path()).expect("a folder");
-        assert_eq!(names.count(), 1 + others.len());
-    }
 }

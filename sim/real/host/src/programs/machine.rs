@@ -47,7 +47,7 @@ const SUITE_SERVERS: ServerProfile = ServerProfile {
 };
 
 const FILE_POLICY: FilePolicy = FilePolicy {
-    is_unlisted: holds_only_reports,
+    is_unlisted: is_written_by_rebound,
     // The files of other runs, and of a server that is installed on the real machine.
     hidden_from_containers: &["/dev/shm", "/etc/redis", "/etc/valkey", "/usr/local/etc"],
     // The accounts of the official images.
@@ -60,9 +60,13 @@ const FILE_POLICY: FilePolicy = FilePolicy {
     ],
 };
 
-/// Returns whether a directory exists only because Rebound has written to it. Python lists a
-/// script's directory, so saving the report or the scenario of a seed would otherwise move its heap.
-fn holds_only_reports(path: &Path) -> bool {
+/// Returns whether a file or a directory exists only because Rebound has written it. Python lists a
+/// script's directory, so a lock, a report or the scenario of a seed would otherwise move its heap.
+fn is_written_by_rebound(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default();
+    if name.as_encoded_bytes().starts_with(b".rebound-") {
+        return true;
+    }
     if path.ends_with("rebound-test") {
         return path.is_dir();
     }
