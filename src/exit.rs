@@ -126,6 +126,7 @@ impl From<Error> for Failure {
             Error::Scenario(_)
             | Error::Input(_)
             | Error::Process(_)
+            | Error::Machine(_)
             | Error::File(_)
             | Error::Resume(_) => Exit::Usage,
             Error::Nondeterminism(_) => Exit::Nondeterminism,

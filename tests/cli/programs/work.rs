@@ -30,7 +30,7 @@ impl ProgramLauncher for CountingLauncher {
         plan: &Arc<Plan>,
         version: &'static Behaviour,
         choices: RunChoices<'_>,
-    ) -> Result<Plan, String> {
+    ) -> Result<Plan, rebound_sim::real::ServerError> {
         let seconds = plan.limits.load_until.nanos() / 1_000_000_000;
         let execution = format!("{} {seconds}s", plan.name);
         self.executions.lock().unwrap().push(execution);

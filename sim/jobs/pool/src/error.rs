@@ -17,6 +17,9 @@ pub enum Error {
     /// A real server, a script or a program could not continue.
     #[error("{0}")]
     Process(String),
+    /// The real machine lacks a resource, such as disk space. This is never a finding.
+    #[error("{0}")]
+    Machine(String),
     /// A file cannot be read or written.
     #[error(transparent)]
     File(#[from] FileError),
@@ -55,7 +58,11 @@ impl From<ScenarioError> for Error {
 
 impl From<ServerError> for Error {
     fn from(error: ServerError) -> Error {
-        Error::Process(error.to_string())
+        if error.is_of_machine() {
+            Error::Machine(error.to_string())
+        } else {
+            Error::Process(error.to_string())
+        }
     }
 }
 

@@ -2,7 +2,6 @@
 
 use std::any::Any;
 use std::cell::RefCell;
-use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 
 use rebound_sim::real::ServerError;
@@ -81,14 +80,15 @@ pub fn catch_run_panic<T>(
             plan.path, version.name
         )
     };
-    match catch_with_context(what, run) {
-        Err(Error::Process(why)) => Err(process_error(plan, seed, &why)),
-        result => result,
-    }
+    catch_with_context(what, run).map_err(|error| name_run(plan, seed, error))
 }
 
-pub(crate) fn process_error(plan: &Plan, seed: u64, message: &dyn Display) -> Error {
-    Error::Process(format!("{}, seed {seed}: {message}", plan.name))
+/// Adds the scenario and the seed to the error of a real process.
+pub(crate) fn name_run(plan: &Plan, seed: u64, error: Error) -> Error {
+    if let Error::Process(why) = &error {
+        return Error::Process(format!("{}, seed {seed}: {why}", plan.name));
+    }
+    error
 }
 
 /// Runs `seed` without a trace. `runner` was built from `plan` and `version`.
@@ -102,7 +102,7 @@ pub fn try_run(
     seed: u64,
 ) -> Result<RunReport, Error> {
     catch_run_panic(plan, version, seed, || runner.try_run(seed, &mut NoTrace))?
-        .map_err(|error| process_error(plan, seed, &error))
+        .map_err(|error| name_run(plan, seed, error.into()))
 }
 
 /// Runs `work`. If it panics, `what` supplies the context for the message.

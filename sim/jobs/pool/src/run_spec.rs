@@ -12,7 +12,7 @@ use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::{RunProgress, ScenarioRunner};
 
 use crate::error::Error;
-use crate::panics::{catch_run_panic, process_error};
+use crate::panics::{catch_run_panic, name_run};
 
 thread_local! {
     /// The destination of this thread's progress, during [`with_run_progress`].
@@ -67,7 +67,8 @@ impl RunSpec {
             }
             let record = || programs.launcher.record(&self.plan, self.version, choices);
             let plan = catch_run_panic(&self.plan, self.version, self.seed, record)?;
-            case.plan = Arc::new(plan.map_err(|why| process_error(&self.plan, self.seed, &why))?);
+            let plan = plan.map_err(|error| name_run(&self.plan, self.seed, error.into()))?;
+            case.plan = Arc::new(plan);
         }
         Ok(case)
     }

@@ -108,6 +108,11 @@ pub fn remove_all_before_exit() {
     std::mem::forget(live);
 }
 
+/// Returns whether the file system of the runs' directories has no space left.
+pub(crate) fn is_full() -> bool {
+    statvfs(&*PARENT).is_ok_and(|space| space.f_bavail == 0)
+}
+
 /// A failure to write below the temporary directory.
 #[derive(Debug, thiserror::Error)]
 #[error(

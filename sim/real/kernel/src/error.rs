@@ -4,6 +4,8 @@ use std::{fmt, io};
 
 use rustix::io::Errno;
 
+use crate::directory::RunFileError;
+
 /// The exit status of a process.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ProcessExit {
@@ -83,6 +85,8 @@ pub enum MissingPrerequisite {
 pub enum KernelError {
     #[error("could not be started: {0}")]
     Spawn(io::Error),
+    #[error("could not be started: {}", RunFileError(.0))]
+    NoDirectory(io::Error),
     #[error("could not be started: {0}")]
     NotExecutable(&'static str),
     #[error(
@@ -170,6 +174,24 @@ pub enum KernelError {
 }
 
 impl KernelError {
+    /// Returns the shortage if the real machine lacks a resource.
+    pub fn shortage(&self) -> Option<MachineShortage<'_>> {
+        let (KernelError::Spawn(cause)
+        | KernelError::Lost(cause)
+        | KernelError::CallLog(cause)
+        | KernelError::Exhausted(cause)
+        | KernelError::Inspection(cause)) = self
+        else {
+            return None;
+        };
+        MachineShortage::of(cause)
+    }
+
+    /// Returns whether the real machine is in trouble, and not the program.
+    pub fn is_of_machine(&self) -> bool {
+        self.shortage().is_some() || matches!(self, KernelError::Killed | KernelError::NoDirectory(_))
+    }
+
     /// Explains why `execve` has failed on a file that exists.
     pub(crate) fn of_spawn(error: io::Error) -> KernelError {
         KernelError::NotExecutable(match Errno::from_io_error(&error) {
@@ -188,6 +210,33 @@ impl KernelError {
     }
 }
 
+/// A resource that the real machine lacks. It displays as a whole message, with the remedy.
+#[derive(Debug, thiserror::Error)]
+pub enum MachineShortage<'a> {
+    #[error("{}", RunFileError(.0))]
+    Space(&'a io::Error),
+    #[error("this machine has run out of descriptors: {0}; raise `ulimit -n`, or lower --jobs")]
+    Descriptors(&'a io::Error),
+    #[error("this machine has run out of memory: {0}; lower --jobs")]
+    Memory(&'a io::Error),
+}
+
+impl MachineShortage<'_> {
+    /// Returns the shortage that `error` reports, if any.
+    pub fn of(error: &io::Error) -> Option<MachineShortage<'_>> {
+        use io::ErrorKind::{FileTooLarge, OutOfMemory, QuotaExceeded, StorageFull};
+        if matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge) {
+            Some(MachineShortage::Space(error))
+        } else if matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE)) {
+            Some(MachineShortage::Descriptors(error))
+        } else if error.kind() == OutOfMemory {
+            Some(MachineShortage::Memory(error))
+        } else {
+            None
+        }
+    }
+}
+
 /// A system call that did not succeed.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CallError {
@@ -202,9 +251,14 @@ pub(crate) enum CallError {
     Fatal(#[from] KernelError),
 }
 
-/// Passes on an error of a real file. `/proc/PID/mem` reports a bad address as `EIO`.
+/// Passes on an error of a real file, unless the real machine lacks a resource: a program that saw
+/// that error would be blamed for it. `/proc/PID/mem` reports a bad address as `EIO`.
 impl From<io::Error> for CallError {
     fn from(error: io::Error) -> CallError {
+        if MachineShortage::of(&error).is_some() {
+            return KernelError::Exhausted(error).into();
+        }
+
         let errno = Errno::from_io_error(&error).filter(|errno| *errno != Errno::IO);
         errno.unwrap_or(Errno::FAULT).into()
     }

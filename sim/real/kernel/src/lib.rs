@@ -36,6 +36,6 @@ pub mod traced;
 
 pub use calls::log::CallLog;
 pub use disk::{DiskChangeId, DiskEvent, EmulatedDisk, InodeNumber, PowerLossDamage, RenamedFile};
-pub use error::{KernelError, MissingPrerequisite, ProcessExit};
+pub use error::{KernelError, MachineShortage, MissingPrerequisite, ProcessExit};
 pub use files::{FileId, KernelOutput, OpenFileTable};
 pub use preloaded::{Delays, EmulatedKernel, EmulatedKernelOptions, ServerDiskOrLogEvent};

@@ -15,10 +15,10 @@ pub mod waivers;
 #[doc(inline)]
 pub use crate::dns::{program_ip, simulated_ip};
 pub use rebound_scenario::results::RealServersReport;
+pub use rebound_scenario::scenario::programs::ServerError;
 pub use rebound_server::valkey::ServerBuild;
 
 use std::any::Any;
-use std::panic::resume_unwind;
 use std::sync::Arc;
 
 use derive_more::{Display, From};
@@ -336,24 +336,3 @@ pub struct FinalNodeState {
     pub inspection: InspectedNodeState,
 }
 
-/// A reason why a run on real servers has no result.
-///
-/// [`ScenarioRunner::try_run`](crate::ScenarioRunner::try_run) returns it. The runner's methods that
-/// cannot return an error unwind with this value as the payload.
-#[derive(Clone, Debug, PartialEq, Eq, Display)]
-pub struct ServerError(String);
-
-impl ServerError {
-    /// Creates an error with a message for the user.
-    pub fn new(message: impl Into<String>) -> ServerError {
-        ServerError(message.into())
-    }
-
-    /// Unwinds with this error. Unlike a panic, this prints nothing: the error is the user's to
-    /// fix, and whoever catches it reports it.
-    pub fn unwind<T>(self) -> T {
-        resume_unwind(Box::new(self))
-    }
-}
-
-impl std::error::Error for ServerError {}

@@ -69,18 +69,18 @@ impl ProgramCommand {
             .first()
             .filter(|name| !name.is_empty())
             .map(Path::new);
-        let name = name.ok_or_else(|| ProgramError("is empty; expected a command".to_owned()))?;
+        let name = name.ok_or_else(|| ProgramError::new("is empty; expected a command".to_owned()))?;
         let is_bare = name.parent() == Some(Path::new(""));
         if !is_bare && name.is_dir() {
-            return Err(ProgramError(
+            return Err(ProgramError::new(
                 "is a directory; expected an executable file".to_owned(),
             ));
         }
-        let found = find(name).map_err(ProgramError)?;
+        let found = find(name).map_err(ProgramError::new)?;
 
         // The hash covers the program, and each file that an argument names.
         let mut hashes = (File::open(&found).and_then(binary_hash))
-            .map_err(|error| ProgramError(format!("cannot be read: {error}")))?;
+            .map_err(|error| ProgramError::new(format!("cannot be read: {error}")))?;
         let files = arguments[1..]
             .iter()
             .filter(|path| Path::new(path).is_file());
@@ -93,7 +93,7 @@ impl ProgramCommand {
             variables: variables.into_iter().collect(),
             plain_variables: BTreeMap::new(),
             directory: std::env::current_dir()
-                .map_err(|error| ProgramError(format!("has no working directory: {error}")))?,
+                .map_err(|error| ProgramError::new(format!("has no working directory: {error}")))?,
             home: std::env::home_dir().and_then(|home| home.canonicalize().ok()),
             hash: format!("{:032x}", xxhash_rust::xxh3::xxh3_128(hashes.as_bytes())),
             arguments,

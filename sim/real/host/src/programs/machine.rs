@@ -13,7 +13,7 @@ use rebound_kernel::traced::{
     ServerProfile, ServerSubstitute, StandardStream, TEMPORARY_DIRECTORY, TracedKernel,
     TracedKernelOptions, TracedOutput, WORKING_DIRECTORY,
 };
-use rebound_kernel::{FileId, KernelError, KernelOutput};
+use rebound_kernel::{FileId, KernelError, KernelOutput, MachineShortage};
 use rebound_net::{CloseReason, ConnectFailure, TcpTimeLimits};
 use rebound_sim::scenario::programs::ProgramExecution;
 use rebound_sim::scenario::programs::held_request::HeldRequest;
@@ -78,7 +78,10 @@ fn is_written_by_rebound(path: &Path) -> bool {
 
 impl From<KernelError> for ProgramError {
     fn from(error: KernelError) -> ProgramError {
-        ProgramError(describe(&error))
+        ProgramError {
+            message: describe(&error),
+            is_of_machine: error.is_of_machine(),
+        }
     }
 }
 
@@ -87,6 +90,8 @@ const MEMORY_VARIABLE: &str = "REBOUND_PROGRAM_MEMORY";
 fn describe(error: &KernelError) -> String {
     if let KernelError::MemoryLimit(_) = error {
         format!("{error}; look for a leak, or set {MEMORY_VARIABLE} to a higher number of MiB")
+    } else if let Some(shortage) = error.shortage() {
+        format!("was stopped: {shortage}")
     } else {
         error.to_string()
     }
@@ -100,7 +105,7 @@ fn memory_limit() -> Result<u64, ProgramError> {
     };
     let limit = value.to_str().and_then(|text| text.parse().ok());
     limit.ok_or_else(|| {
-        ProgramError(format!(
+        ProgramError::new(format!(
             "could not be started: {MEMORY_VARIABLE} is {value:?}; expected MiB, such as 4096"
         ))
     })
@@ -256,7 +261,10 @@ impl ProgramMachine {
         }
         for (path, contents) in &options.private_files {
             kernel.provide_file(path, contents).map_err(|error| {
-                ProgramError(format!("cannot be given {}: {error}", path.display()))
+                if MachineShortage::of(&error).is_some() {
+                    return KernelError::Exhausted(error).into();
+                }
+                ProgramError::new(format!("cannot be given {}: {error}", path.display()))
             })?;
         }
         // The program may append a line to this file for each start and end of a call.
@@ -359,7 +367,7 @@ impl ProgramMachine {
     /// Fails if the program has ended before the request that was to be held back.
     fn check_hold(&self) -> Result<(), ProgramError> {
         match (self.held_request, self.kernel.requests_without_hold()) {
-            (Some(held), Some(requests)) => Err(ProgramError(format!(
+            (Some(held), Some(requests)) => Err(ProgramError::new(format!(
                 "has no request {} for --set {}: it sent {requests} to its servers. Use the \
                  command that `rebound cause` prints for this seed and these files",
                 held.number,
@@ -580,12 +588,17 @@ impl ProgramMachine {
     fn with_output(&mut self, error: &KernelError) -> ProgramError {
         const LINES: usize = 5;
         const LINE_CHARS: usize = 120;
-        let error = describe(error);
         self.record_remaining_lines();
-        ProgramError(match &self.history.tail(LINES, LINE_CHARS)[..] {
-            [] => error,
-            lines => format!("{error}. Its output ends: {}", lines.join(" | ")),
-        })
+
+        let mut message = describe(error);
+        let lines = self.history.tail(LINES, LINE_CHARS);
+        if !lines.is_empty() {
+            message += &format!(". Its output ends: {}", lines.join(" | "));
+        }
+        ProgramError {
+            message,
+            is_of_machine: error.is_of_machine(),
+        }
     }
 
     /// Returns the line of its output that best explains a failure.

@@ -32,6 +32,7 @@ use std::path::PathBuf;
 use derive_more::Display;
 use rebound_engine::Duration;
 use rebound_net::{TcpKeepalive, TcpTimeLimits};
+use rebound_sim::real::ServerError;
 use rebound_sim::scenario::programs::held_request::HeldRequest;
 use rebound_sim::scenario::programs::journal::DelaySelection;
 
@@ -176,12 +177,28 @@ pub enum ProgramExit {
 
 /// A reason why a program cannot run. Its text continues a sentence whose subject is the program.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct ProgramError(String);
+#[error("{message}")]
+pub struct ProgramError {
+    message: String,
+    /// True if the real machine is in trouble, and not the program.
+    is_of_machine: bool,
+}
 
 impl ProgramError {
+    fn new(message: String) -> ProgramError {
+        ProgramError {
+            message,
+            is_of_machine: false,
+        }
+    }
+
+    /// Returns the error of the run. `subject` names the program.
+    pub fn of_run(&self, subject: &str) -> ServerError {
+        ServerError::new(format!("{subject} {self}")).of_machine(self.is_of_machine)
+    }
+
     /// Reports that a program has broken a rule of its caller.
     pub fn caused_by(error: &dyn std::error::Error) -> ProgramError {
-        ProgramError(error.to_string())
+        ProgramError::new(error.to_string())
     }
 }

@@ -20,7 +20,7 @@ macro_rules! unreachable_methods {
 impl ProgramMachine {
     pub fn start(_: &ProgramCommand, _: ProgramMachineOptions) -> Result<Self, ProgramError> {
         let reason = crate::unsupported_platform();
-        Err(ProgramError(format!(
+        Err(ProgramError::new(format!(
             "{reason}, or run it in real time with `rebound serve`"
         )))
     }

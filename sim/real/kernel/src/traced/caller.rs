@@ -121,7 +121,7 @@ impl Caller for TracedKernel {
     }
 
     fn write_real_file(&mut self, fd: RawFd, count: usize) -> CallResult {
-        self.note_write(fd, count)
+        self.execute_write(fd, count)
     }
 
     fn progress(&mut self) -> &mut BlockedCallProgress {

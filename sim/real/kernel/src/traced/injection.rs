@@ -34,7 +34,13 @@ impl TracedKernel {
             return Err(unexpected_stop(status).into());
         }
         match self.thread().tracee.registers()?.result() {
-            error @ -4_095..0 => Err(Errno::from_raw_os_error(-error as i32).into()),
+            error @ -4_095..0 => Err(match Errno::from_raw_os_error(-error as i32) {
+                // The other errors, such as `EMFILE`, can be the program's own doing.
+                errno @ (Errno::NOSPC | Errno::DQUOT | Errno::NFILE) => {
+                    KernelError::Exhausted(errno.into()).into()
+                }
+                errno => errno.into(),
+            }),
             result => Ok(result),
         }
     }

@@ -366,6 +366,13 @@ impl TracedKernel {
 
     /// Ends a process and tells its parent. All others die with the first, as in a container.
     pub(super) fn end_process(&mut self, pid: u32, wait_status: i32) -> Result<(), KernelError> {
+        // A write through a mapping has no result, so Linux reports a full disk with this signal.
+        let has_bus_error =
+            libc::WIFSIGNALED(wait_status) && libc::WTERMSIG(wait_status) == libc::SIGBUS;
+        if has_bus_error && crate::directory::is_full() {
+            return Err(KernelError::Exhausted(Errno::NOSPC.into()));
+        }
+
         let children = self
             .processes
             .iter()

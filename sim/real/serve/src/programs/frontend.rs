@@ -3,6 +3,7 @@
 use rebound_engine::Time;
 use rebound_host::programs::{ProgramError, ProgramMachine, ProgramSocket};
 use rebound_net::{CloseReason, ConnectFailure};
+use rebound_sim::real::ServerError;
 use rebound_sim::results::BudgetExhaustion;
 use rebound_sim::scenario::Action;
 use rebound_sim::scenario::programs::sockets::{
@@ -43,7 +44,7 @@ pub(super) struct ProgramClientIo<'a> {
     wake_ups: u64,
     system_calls: u64,
     early_end: Option<(Time, EarlyEnd)>,
-    error: Option<String>,
+    error: Option<ServerError>,
 }
 
 impl<'a> ProgramClientIo<'a> {
@@ -122,7 +123,7 @@ impl<'a> ProgramClientIo<'a> {
     ///
     /// # Errors
     /// If a program could not be simulated.
-    pub(super) fn finish(self) -> Result<(), String> {
+    pub(super) fn finish(self) -> Result<(), ServerError> {
         self.error.map_or(Ok(()), Err)
     }
 
@@ -168,7 +169,7 @@ impl<'a> ProgramClientIo<'a> {
     fn fail(&mut self, program: usize, error: &ProgramError) {
         let name = self.config.plan.program_name(program);
         self.error
-            .get_or_insert(format!("the program {name} {error}"));
+            .get_or_insert(error.of_run(&format!("the program {name}")));
         (0..self.instances.len()).for_each(|each| self.kill(each));
         self.table.push_event(program, ProgramEvent::Broken);
     }

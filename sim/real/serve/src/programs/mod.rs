@@ -22,6 +22,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rebound_host::programs::ProgramCommand;
+use rebound_sim::real::ServerError;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::{
     CertificateScope, ProgramLauncher, ProgramReport, RunChoices,
@@ -119,8 +120,8 @@ impl ProgramLauncher for ProgramSet {
         plan: &Arc<Plan>,
         version: &'static Behaviour,
         choices: RunChoices<'_>,
-    ) -> Result<Plan, String> {
-        let kept_files = self.take_kept_files().map_err(|error| error.to_string())?;
+    ) -> Result<Plan, ServerError> {
+        let kept_files = self.take_kept_files().map_err(unwritable_files)?;
         let recorded = self.execute(plan, version, choices, true, kept_files.as_ref());
 
         // The files of a program that has exceeded a limit are evidence too. A program that could
@@ -128,10 +129,15 @@ impl ProgramLauncher for ProgramSet {
         if let Some(kept_files) = kept_files
             && (recorded.is_ok() || !kept_files.is_empty())
         {
-            kept_files.finish().map_err(|error| error.to_string())?;
+            kept_files.finish().map_err(unwritable_files)?;
         }
         recorded
     }
+}
+
+/// Returns the error for a failure to save the files of `--keep-files`.
+fn unwritable_files(error: impl ToString) -> ServerError {
+    ServerError::new(error.to_string()).of_machine(true)
 }
 
 impl ProgramSet {
@@ -143,12 +149,12 @@ impl ProgramSet {
         choices: RunChoices<'_>,
         may_start_over: bool,
         kept_files: Option<&Arc<KeptFiles>>,
-    ) -> Result<Plan, String> {
+    ) -> Result<Plan, ServerError> {
         if let Some(kept_files) = kept_files {
-            kept_files.clear().map_err(|error| error.to_string())?;
+            kept_files.clear().map_err(unwritable_files)?;
         }
 
-        let config = SessionConfig::for_programs(plan, version, choices.seed)?;
+        let config = SessionConfig::for_programs(plan, version, choices.seed).map_err(ServerError::new)?;
         let programs = self.begin_run(kept_files);
         let frontend = ProgramClientIo::new(&config, &programs);
         let mut bridge = RealClientBridge::new(&config, frontend);
@@ -158,8 +164,7 @@ impl ProgramSet {
             .execute_run(
                 choices,
                 controller.as_mut().map(|controller| controller as _),
-            )
-            .map_err(|error| error.to_string())?;
+            )?;
 
         // A runtime reads its trusted CAs when it starts, so a program that has turned out to use
         // TLS must start over. Any other keeps its environment, and with it its trace.
@@ -182,7 +187,7 @@ impl ProgramSet {
             drop(bridge);
             let aimed = plan
                 .with_request_names(names)
-                .map_err(|error| error.to_string())?;
+                .map_err(|error| ServerError::new(error.to_string()))?;
             return self.execute(&Arc::new(aimed), version, choices, false, kept_files);
         }
 
@@ -202,7 +207,7 @@ impl ProgramSet {
             return Err(match facts.loops.current_loop(facts.now) {
                 Some(streak) => {
                     let found = overload::describe_loop(&config, facts, &streak);
-                    format!("{found} Then {error}")
+                    ServerError::new(format!("{found} Then {error}")).of_machine(error.is_of_machine())
                 }
                 None => error,
             });

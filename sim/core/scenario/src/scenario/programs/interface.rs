@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rebound_engine::{Duration, ReplayFallback, Schedule, Time};
 use rebound_server::valkey::Behaviour;
 
-use super::ProgramReport;
+use super::{ProgramReport, ServerError};
 use super::journal::DelaySelection;
 use super::sockets::{EndpointAction, PeerArrival, ProgramEndpoint};
 use crate::scenario::Plan;
@@ -24,13 +24,13 @@ pub trait ProgramLauncher: Debug + Send + Sync {
     /// Executes a run of `plan`, and returns a plan that holds the recording of it.
     ///
     /// # Errors
-    /// A message for the user, if a program or a real server cannot continue.
+    /// If a program or a real server cannot continue.
     fn record(
         &self,
         plan: &Arc<Plan>,
         version: &'static Behaviour,
         choices: RunChoices<'_>,
-    ) -> Result<Plan, String>;
+    ) -> Result<Plan, ServerError>;
 }
 
 /// The source of a run's random choices.

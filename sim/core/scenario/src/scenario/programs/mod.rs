@@ -15,6 +15,7 @@ pub mod journal;
 pub mod key_patterns;
 mod report;
 pub mod requests;
+mod server_error;
 pub mod sockets;
 mod tls;
 mod waits;
@@ -24,6 +25,7 @@ pub use address_map::AddressMapping;
 pub use execution::{FailedChild, PrintedLine, ProgramDependencies, ProgramExecution};
 pub use interface::{ProgramEvent, ProgramInput, ProgramLauncher, RunChoices};
 pub use report::{ProgramReport, split_program_option};
+pub use server_error::ServerError;
 pub use tls::CertificateScope;
 pub use waits::{ConnectionStall, ConnectionWaits, StallKind};
 

@@ -27,7 +27,7 @@ use super::kept_logs::KeptLogs;
 use super::log_wording::{LogTopic, reworded_topics};
 use super::modules::ServerModule;
 use super::probe::ProbedProgram;
-use super::run_files::{self, write_error};
+use super::run_files::{self, shortage_error};
 use super::setting_table;
 use crate::build_release::release_of;
 use crate::coverage::WatchedLines;
@@ -134,10 +134,8 @@ impl VerifiedServerBinary {
                     not_a_server(output)
                 });
             }
-            if let KernelError::Spawn(error) = &error
-                && error.kind() == io::ErrorKind::StorageFull
-            {
-                return write_error(error);
+            if let Some(shortage) = error.shortage() {
+                return shortage_error(&shortage);
             }
             problem(error.to_string())
         };

@@ -57,10 +57,11 @@ pub(super) struct NodeScriptRunner {
 }
 
 fn cannot_run(host: &ScriptHost<'_>, label: &str, error: impl Display) -> ServerError {
-    ServerError::new(format!(
-        "the {label} of {} {error}",
-        host.servers[host.index].name
-    ))
+    ServerError::new(format!("{} {error}", script_name(host, label)))
+}
+
+fn script_name(host: &ScriptHost<'_>, label: &str) -> String {
+    format!("the {label} of {}", host.servers[host.index].name)
 }
 
 impl NodeScriptRunner {
@@ -118,7 +119,7 @@ impl NodeScriptRunner {
     ) -> Result<(), ServerError> {
         options.intercepts_servers = phase == ScriptPhase::Start;
         let machine = ProgramMachine::start(command, options)
-            .map_err(|error| cannot_run(host, &label, error))?;
+            .map_err(|error| error.of_run(&script_name(host, &label)))?;
         host.log(&format!("(the {label} begins)"), context.effects);
         self.running.push((
             host.index,
@@ -389,7 +390,7 @@ impl NodeScriptRunner {
         let (_, mut script) = self.running.remove(due);
         let end = script
             .run(host, context)
-            .map_err(|error| cannot_run(host, &script.label, error))?;
+            .map_err(|error| error.of_run(&script_name(host, &script.label)))?;
         outcome::report_missing_files(host, &script, end.as_ref(), context)?;
         match end {
             Some(end) => self.on_end(host, script, end, context),

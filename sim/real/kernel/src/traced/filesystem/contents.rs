@@ -4,12 +4,12 @@ use std::os::fd::RawFd;
 
 use rustix::io::Errno;
 
-use crate::arch::Sysno;
+use crate::arch::{self, Sysno};
 use crate::calls::transfers::{fail_write, total_length};
 use crate::calls::{
     CallHandler, CallResult, Caller, PASS_TO_LINUX, SUCCESS, returning, system_calls,
 };
-use crate::error::CallError;
+use crate::error::{CallError, KernelError};
 use crate::files::{READABLE, WRITABLE};
 use crate::memory::Address;
 use crate::traced::TracedKernel;
@@ -30,7 +30,8 @@ pub(super) fn handlers() -> Vec<CallHandler<TracedKernel>> {
         },
         ftruncate(fd) => {
             kernel.real_file(fd, Errno::INVAL)?;
-            kernel.note_write(fd, 0)
+            kernel.note_write(fd, 0)?;
+            PASS_TO_LINUX
         },
         sendfile(to, from, offset, count) => kernel.copy((from, offset), (to, 0), count, 0),
         splice(from, from_offset, to, to_offset, count, flags) => {
@@ -58,25 +59,44 @@ impl TracedKernel {
         SUCCESS
     }
 
-    /// Notes a write of `count` bytes, and leaves it to Linux.
-    pub(in crate::traced) fn note_write(&mut self, fd: RawFd, count: usize) -> CallResult {
+    /// Has Linux execute the current call, which writes `count` bytes. The run ends if the real disk
+    /// does not take them, because the program would be blamed for the error.
+    pub(in crate::traced) fn execute_write(&mut self, fd: RawFd, count: usize) -> CallResult {
+        if !self.note_write(fd, count)? {
+            return PASS_TO_LINUX;
+        }
+
+        let registers = self.thread().registers;
+        let number = arch::call_of(registers.call_number()).ok_or(Errno::NOSYS)?;
+        let cause = match self.execute_on_linux(number, registers.arguments()) {
+            // Linux cuts a write to a regular file short when the disk fills up.
+            Ok(written) if (written as usize) < count => Errno::NOSPC,
+            Err(CallError::Errno(Errno::FBIG)) => Errno::FBIG,
+            result => return returning(result?),
+        };
+        Err(KernelError::Exhausted(cause.into()).into())
+    }
+
+    /// Notes a write of `count` bytes. Returns whether it changes a file of the machine.
+    fn note_write(&mut self, fd: RawFd, count: usize) -> Result<bool, CallError> {
         let file = self.real_file(fd, Errno::SPIPE)?;
         // A device such as `/dev/null` is not private.
-        if file.is_private && file.is_writable {
-            let path = file.path.clone();
-            let inode = file.inode;
-            // A shell's `>` sends a standard stream to a file without `O_APPEND`.
-            let is_log =
-                file.is_appending || matches!(fd, libc::STDOUT_FILENO | libc::STDERR_FILENO);
-
-            self.filesystem.count_written_bytes(count as u64)?;
-            if is_log {
-                self.before_append(&path, count);
-            }
-            self.before_write(&path);
-            self.on_file_changed(&path, inode, libc::IN_MODIFY);
+        if !file.is_private || !file.is_writable {
+            return Ok(false);
         }
-        PASS_TO_LINUX
+
+        let path = file.path.clone();
+        let inode = file.inode;
+        // A shell's `>` sends a standard stream to a file without `O_APPEND`.
+        let is_log = file.is_appending || matches!(fd, libc::STDOUT_FILENO | libc::STDERR_FILENO);
+
+        self.filesystem.count_written_bytes(count as u64)?;
+        if is_log {
+            self.before_append(&path, count);
+        }
+        self.before_write(&path);
+        self.on_file_changed(&path, inode, libc::IN_MODIFY);
+        Ok(true)
     }
 
     /// Transfers bytes between a real file and the scratch memory, at the end's offset if it has one.

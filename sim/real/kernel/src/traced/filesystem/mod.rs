@@ -43,7 +43,7 @@ use self::watches::WatchTable;
 use super::{TracedKernel, TracedKernelOptions};
 use crate::calls::CallHandler;
 use crate::container::VolumeBinding;
-use crate::directory::{RunFileError, RunTempDir};
+use crate::directory::RunTempDir;
 use crate::error::KernelError;
 
 /// The virtual path of Rebound's working directory, whose real name must not influence a run. Each
@@ -147,9 +147,7 @@ impl OverlayFileSystem {
     pub(super) fn create(
         options: &TracedKernelOptions<'_>,
     ) -> Result<OverlayFileSystem, KernelError> {
-        let directory = RunTempDir::create().map_err(|error| {
-            KernelError::Spawn(io::Error::other(RunFileError(&error).to_string()))
-        })?;
+        let directory = RunTempDir::create().map_err(KernelError::NoDirectory)?;
 
         let RealDirectories {
             working,

@@ -39,7 +39,7 @@ use super::padding::{
 use super::{crash_report, io_threads, modules, sanitizer};
 use crate::addresses;
 use crate::hosted::admin::AdminConnection;
-use crate::hosted::launch::run_files::write_error;
+use crate::hosted::launch::run_files::{shortage_error, write_error};
 use crate::server_log::LogLine;
 
 /// A file's ID has the index of its server above this many bits.
@@ -697,19 +697,13 @@ impl RealServerInstance {
     }
 
     pub(crate) fn kernel_failure(&self, error: &KernelError) -> ServerError {
-        use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
-        if let KernelError::Exhausted(cause) | KernelError::Spawn(cause) = error
-            && matches!(cause.kind(), StorageFull | QuotaExceeded | FileTooLarge)
-        {
-            write_error(cause)
-        } else if let KernelError::Spawn(cause) | KernelError::Inspection(cause) = error
-            && Errno::from_io_error(cause) == Some(Errno::MFILE)
-        {
-            self.server_error(&format!("{error}; raise `ulimit -n`, or lower --jobs"))
+        if let Some(shortage) = error.shortage() {
+            shortage_error(&shortage)
         } else if let KernelError::NotHosted { output, .. } = error {
             self.server_error(&format!("{error}; it printed {:?}", truncate(output, 400)))
         } else {
             self.failure_with_log(&error.to_string())
+                .of_machine(error.is_of_machine())
         }
     }
 }
