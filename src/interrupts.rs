@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use rebound_batch::Interruption;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use signal_hook::low_level::emulate_default_handler;
@@ -22,7 +23,7 @@ static GRACEFUL: AtomicBool = AtomicBool::new(false);
 static DELEGATED: AtomicBool = AtomicBool::new(false);
 /// True if the running command ends its runs as soon as it is [`interrupted`].
 static PROMPT: AtomicBool = AtomicBool::new(false);
-/// The first signal that such a command got, and its time.
+/// The first signal that a command has held back, and its time.
 static FIRST_SIGNAL: OnceLock<(i32, Instant)> = OnceLock::new();
 
 /// `timeout` signals its child and then the child's process group, which is one request to stop.
@@ -40,6 +41,12 @@ pub fn interrupted() -> bool {
 pub fn enable_graceful_stop() -> Result<(), Failure> {
     GRACEFUL.store(true, Ordering::Relaxed);
     install_handler()
+}
+
+/// Like [`enable_graceful_stop`], for a job that asks whether it must stop.
+pub fn graceful_interruption() -> Result<Interruption, Failure> {
+    enable_graceful_stop()?;
+    Ok(Interruption(interrupted))
 }
 
 /// Makes the first Ctrl-C or `SIGTERM` set [`interrupted`] instead of exiting.
@@ -117,11 +124,18 @@ fn handle(signal: i32) {
     if !is_delegated && signal != SIGINT {
         exit_by(signal);
     }
+    if FIRST_SIGNAL
+        .get()
+        .is_some_and(|(_, first_at)| first_at.elapsed() < ECHO_TIME)
+    {
+        return;
+    }
     if !INTERRUPTED.swap(true, Ordering::Relaxed) {
         if is_delegated {
             return;
         }
         if GRACEFUL.load(Ordering::Relaxed) {
+            FIRST_SIGNAL.get_or_init(|| (signal, Instant::now()));
             return print_message(
                 "stopping after the seeds in progress; press Ctrl-C again to stop immediately",
             );

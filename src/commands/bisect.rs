@@ -18,9 +18,12 @@ use crate::arguments::{
 };
 use crate::commands::versions::rules::describe_change;
 use crate::exit::{Exit, Failure};
+use crate::interrupts;
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, detection_limit, grouped, wrap, wrapped_row};
 use crate::render::text::own_versions;
+
+const STOPPED: &str = "\nThe bisection was stopped. It has only the rows that had finished.\n";
 
 /// Arguments of `rebound bisect`.
 #[derive(Args)]
@@ -71,6 +74,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         version: behaviour,
         check: arguments.check,
         threads: arguments.jobs.threads(),
+        interruption: interrupts::graceful_interruption()?,
     };
 
     let report = out.with_spinner(&title, || {
@@ -79,19 +83,23 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         }
         rebound_batch::bisect(&options)
     })?;
-    out.report(&report, |out| text(out, &report, &options, &suggest))?;
+    out.report(&report, |out| {
+        let text = text(out, &report, &options, &suggest);
+        if report.stopped { text + STOPPED } else { text }
+    })?;
 
     // `same` is the signature of the finding, and is missing if no run has one.
     Ok(match (&report.same, report.under.inconclusive) {
         (Some(_), _) => Exit::Flagged,
-        (None, 0) => Exit::Clean,
+        (None, 0) if !report.stopped => Exit::Clean,
         (None, _) => Exit::Inconclusive,
     })
 }
 
 /// Returns the text of the report. `suggest` is the command that looks for an operator's remedies.
 fn text(out: &Output, report: &BisectReport, options: &BisectOptions, suggest: &str) -> String {
-    let seeds = &options.seeds;
+    let first_seed = options.seeds.0.start;
+    let seeds = Seeds(first_seed..first_seed + report.seeds);
     let under = format!("{} under {}", report.scenario, report.under.version);
     let Some(same) = &report.same else {
         let mut text = format!("{under}, seeds {seeds}: nothing found\n");
@@ -112,8 +120,10 @@ fn text(out: &Output, report: &BisectReport, options: &BisectOptions, suggest: &
     }
 
     let heading = |title: &str| format!("\n{}\n", out.paint(Style::Bold, title));
-    text += &heading("Runs with the finding, by version");
-    text += &version_rows(report);
+    if !report.versions.is_empty() {
+        text += &heading("Runs with the finding, by version");
+        text += &version_rows(report);
+    }
     // A turn is a pair of adjacent versions of which only one has the finding.
     for turn in &report.turns {
         let unaffected = report.runs_of(&turn.without);
@@ -132,9 +142,14 @@ fn text(out: &Output, report: &BisectReport, options: &BisectOptions, suggest: &
     }
 
     let start = &report.under.version;
-    text += &heading(&format!("Remedies, each added to {start}"));
-    text += &remedy_rows(report, options.version);
-    text + &conclusion(report, suggest)
+    if !report.stopped || !report.remedies.is_empty() {
+        text += &heading(&format!("Remedies, each added to {start}"));
+        text += &remedy_rows(report, options.version);
+    }
+    if !report.stopped {
+        text += &conclusion(report, suggest);
+    }
+    text
 }
 
 /// Returns the command that repeats a row, and the advice if no row is free of the finding.
@@ -173,6 +188,9 @@ fn remedy_rows(report: &BisectReport, start: &Behaviour) -> String {
         (others.into_iter()).partition(|row| runs(row).is_not_judged());
 
     let mut fixing = remedy_names(&fixes, start);
+    if report.stopped && fixes.is_empty() {
+        "none so far".clone_into(&mut fixing);
+    }
     let mut others_label = "do not";
     let own_versions = report.own_versions.as_ref();
     if own_versions.is_some_and(|own| own.vary_nodes.is_some()) {

@@ -10,10 +10,10 @@ use rebound_sim::results::CheckId;
 use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, parse_wall_time, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::progress;
 use crate::render::document::{Document, gap, wide_paragraph};
 use crate::render::text::format::instant;
 use crate::render::text::root_cause::statements;
+use crate::{interrupts, progress};
 
 /// Arguments of `rebound cause`.
 #[derive(Args)]
@@ -49,11 +49,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         samples_continuations: out.json_wanted(),
         threads: arguments.jobs.threads(),
         max_time: arguments.max_time,
+        interruption: interrupts::graceful_interruption()?,
     };
     let report = analyse(&options, out)?;
     out.report(&report, |out| document(&report).text(out.view()))?;
 
-    if report.delays.is_some_and(|delays| !delays.is_answer()) {
+    if report.stopped || report.delays.is_some_and(|delays| !delays.is_answer()) {
         Ok(Exit::Inconclusive)
     } else {
         Ok(Exit::Clean)

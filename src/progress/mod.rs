@@ -254,7 +254,7 @@ pub fn explore(options: &ExploreOptions, out: &Output) -> Result<ExploreReport, 
     Ok(rebound_explore::explore(options, &mut observer)?)
 }
 
-/// Runs the mutation tests. The first Ctrl-C stops them.
+/// Runs the mutation tests. The first Ctrl-C returns the results so far.
 pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Failure> {
     interrupts::enable_graceful_stop()?;
     let template = "{bar:24} {human_pos}/{human_len} models tried  ETA {eta}";
@@ -266,8 +266,10 @@ pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Fai
     Ok(rebound_batch::mutate(options, &mut observer)?)
 }
 
-/// Returns the listener of a check or a retest.
-pub fn of_check(out: &Output) -> ProgressBarUpdater<'static, RegressionCheckProgress> {
+/// Returns the listener of a check or a retest. The first Ctrl-C returns the finished items.
+pub fn of_check(
+    out: &Output,
+) -> Result<ProgressBarUpdater<'static, RegressionCheckProgress>, Failure> {
     fn show(bar: &ProgressBar, progress: &RegressionCheckProgress) -> (u64, u64) {
         bar.set_length(progress.of as u64);
         for item in &progress.failed {
@@ -277,8 +279,9 @@ pub fn of_check(out: &Output) -> ProgressBarUpdater<'static, RegressionCheckProg
         (0, progress.judged as u64)
     }
 
+    interrupts::enable_graceful_stop()?;
     let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
-    ProgressBarUpdater::new(out.progress(0, template), &show)
+    Ok(ProgressBarUpdater::new(out.progress(0, template), &show))
 }
 
 /// Drives a progress bar, and clears it on drop.

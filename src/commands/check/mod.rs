@@ -173,8 +173,8 @@ fn check_folder(
     out: &Output,
 ) -> Result<RegressionCheckResults, Failure> {
     let checks = match mode {
-        CheckMode::Recorded => check(options, &mut progress::of_check(out)),
-        CheckMode::Retest => rebound_batch::check::retest(options, &mut progress::of_check(out)),
+        CheckMode::Recorded => check(options, &mut progress::of_check(out)?),
+        CheckMode::Retest => rebound_batch::check::retest(options, &mut progress::of_check(out)?),
     };
     let mut checks = checks.map_err(|error| report_broken(error, ci_report))?;
 
@@ -248,12 +248,17 @@ fn check_folders(
         let checks = check_folder(arguments, mode, &options, ci_report, out)?;
         report.append(checks.report);
         advice.extend(next::keep_advice(folder, scenarios, checks.changes));
+        if report.stopped {
+            break;
+        }
     }
 
     let next = report.next.into_iter().unique().take(next::MAX_COMMANDS);
     report.next = next.collect();
     Ok((report, advice))
 }
+
+const STOPPED: &str = "the check was stopped: the report lacks what had not run, and its folder's kept seeds stay as they were";
 
 /// Checks the folders, prints the report, and returns the exit code of the worst outcome.
 fn check_and_print(
@@ -272,6 +277,7 @@ fn check_and_print(
     let names_only_servers = arguments.target.servers.is_given() && !arguments.programs.is_given();
     if mode == CheckMode::Recorded
         && report.items.is_empty()
+        && !report.stopped
         && names_only_servers
         && !arguments.keep
         && files.any(|file| RegressionFile::has_seeds_of_model(&file))
@@ -296,6 +302,18 @@ fn check_and_print(
         }
         text::document(out.view(), &report, &advice, arguments.passed).text(out.view())
     })?;
+
+    if report.stopped {
+        let stopped = Failure::new(Exit::Inconclusive, STOPPED);
+        print_message(&stopped.message);
+        ci_report.record_failure(&stopped);
+        let has_failed = report.totals.failed > 0 && !arguments.keep;
+        return Ok(if has_failed {
+            Exit::Flagged
+        } else {
+            stopped.exit
+        });
+    }
 
     if report.items.is_empty() {
         let nothing = Failure::new(Exit::NothingRan, why_nothing_ran(arguments, mode, &report));

@@ -24,6 +24,7 @@ use crate::arguments::{
     check_runnable, load_plan, versions_named,
 };
 use crate::exit::{Exit, Failure};
+use crate::interrupts::interrupted;
 use crate::output::{Output, ReportView, print_message};
 use crate::render::document::{Document, gap, line};
 use crate::render::html;
@@ -152,6 +153,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
     if arguments.changes_scenario() || arguments.side_by_side {
         let (comparison, warnings) = variants::run(arguments, &versions_named(&names)?, out)?;
+        if interrupted() {
+            let notice =
+                "The comparison was stopped. It lacks the seeds and rows that had not finished.";
+            arguments.finish(comparison, &warnings, Some(notice), out)?;
+            return Ok(Exit::Inconclusive);
+        }
         return arguments.finish(comparison, &warnings, None, out);
     }
 

@@ -13,6 +13,7 @@ use rebound_sim::valkey::Behaviour;
 use super::{Arguments, default_seeds, warnings_of};
 use crate::arguments::{check_modelled, check_runnable, load_plan};
 use crate::exit::Failure;
+use crate::interrupts;
 use crate::output::Output;
 use crate::render::text::format::grouped;
 use crate::render::text::summary::warnings::SimulatedVersions;
@@ -35,13 +36,14 @@ pub fn run(
         grid(arguments, behaviours)?
     };
     let threads = arguments.jobs.threads();
+    let interruption = interrupts::graceful_interruption()?;
     let comparison = out.with_spinner(&variants[0].plan.name, || {
         if arguments.suggest {
-            suggest(&variants[0], seeds, threads)
+            suggest(&variants[0], seeds, threads, interruption)
         } else {
             let rows = variants.iter().map(|row| (&row.plan, row.version));
             let seeds = seeds.unwrap_or_else(|| default_seeds(rows.collect()));
-            compare_variants(&variants, &seeds, threads)
+            compare_variants(&variants, &seeds, threads, interruption)
         }
     })?;
     let warnings = (variants.iter().zip(&comparison.scenarios)).map(|(variant, scenario)| {

@@ -61,7 +61,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
 /// Flags a scenario that detects no defect or fails without one. Neither guards against anything.
 fn verdict(report: &MutateReport) -> Exit {
-    if report.scenarios.iter().all(|scenario| scenario.can_fail()) {
+    let mut scenarios = report.scenarios.iter();
+    if report.stopped && scenarios.all(|scenario| scenario.unexpected.is_none()) {
+        Exit::Inconclusive
+    } else if report.scenarios.iter().all(|scenario| scenario.can_fail()) {
         Exit::Clean
     } else {
         Exit::Flagged

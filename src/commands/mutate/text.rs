@@ -20,7 +20,12 @@ pub fn text(out: &Output, report: &MutateReport) -> String {
     match (&passing[..], report.scenarios.len()) {
         ([], _) => {}
         ([only], 1) => text.push_str(&single_scenario(out, only, &report.seeds)),
-        (all, _) => text.push_str(&many_scenarios(out, all, &report.seeds)),
+        (all, _) => text.push_str(&many_scenarios(out, all, report)),
+    }
+    if report.stopped {
+        text.push_str(
+            "\nThe mutation test was stopped. It has only the defects that were tried.\n",
+        );
     }
     text
 }
@@ -114,7 +119,12 @@ fn list_undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> Str
 }
 
 /// Lists each defect under the best outcome that any scenario has for it.
-fn many_scenarios(out: &Output, scenarios: &[&ScenarioMutationResults], seeds: &str) -> String {
+fn many_scenarios(
+    out: &Output,
+    scenarios: &[&ScenarioMutationResults],
+    report: &MutateReport,
+) -> String {
+    let seeds = &report.seeds;
     let mut detected = String::new();
     let mut survived = Vec::new();
     let mut not_reached = Vec::new();
@@ -157,6 +167,9 @@ fn many_scenarios(out: &Output, scenarios: &[&ScenarioMutationResults], seeds: &
         let heading = "Detected: the number of scenarios, and the first one";
         text.push_str(&render_section(out, heading, &detected));
         text.push_str(&list_undetected(out, &survived, &not_reached));
+    }
+    if report.stopped {
+        return text;
     }
     text + &render_section(out, "These scenarios detect nothing", &list(&insensitive))
 }

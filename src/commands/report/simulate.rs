@@ -163,7 +163,7 @@ pub fn check(
         ..RegressionCheckOptions::new(folder)
     };
 
-    let report = rebound_batch::check::check(&options, &mut progress::of_check(out))
+    let report = rebound_batch::check::check(&options, &mut progress::of_check(out)?)
         .map_err(|error| error.error)?
         .report;
     if report.items.is_empty() {

@@ -48,7 +48,11 @@ fn save_scenarios(report: &TestReport) {
             scenarios.push((finding.file.clone(), &finding.scenario));
         }
     }
-    replay_files::save_or_warn(scenarios.iter().map(|(file, scenario)| (&**file, *scenario)));
+    replay_files::save_or_warn(
+        scenarios
+            .iter()
+            .map(|(file, scenario)| (&**file, *scenario)),
+    );
 }
 
 fn record_runs(report: &TestReport) {

@@ -43,10 +43,15 @@ pub fn has_outdated_seed(report: &CheckReport, advice: &[Option<KeepAdvice>]) ->
 
 /// Returns the result on one line.
 pub fn totals(report: &CheckReport) -> String {
-    if report.retested.is_empty() {
+    let totals = if report.retested.is_empty() {
         check_totals(&report.totals)
     } else {
         retest::totals(&report.retested)
+    };
+    if report.stopped {
+        format!("Stopped, with {totals}")
+    } else {
+        totals
     }
 }
 
@@ -57,6 +62,8 @@ pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
         (Verdict::Inconclusive, "nothing was checked")
     } else if totals.failed > 0 {
         (Verdict::Flagged, "failed")
+    } else if report.stopped {
+        (Verdict::Inconclusive, "stopped")
     } else if totals.drifted > 0 {
         (Verdict::Inconclusive, "drifted")
     } else if totals.not_judged > 0 {

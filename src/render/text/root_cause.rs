@@ -34,7 +34,11 @@ fn steps_and_choices(report: &RootCauseReport) -> Vec<Document> {
         choice_event,
     ));
 
-    if statements.is_empty() {
+    if report.stopped {
+        statements.push(wide_paragraph(
+            "The analysis was stopped, so further lost packets or random choices may be decisive.",
+        ));
+    } else if statements.is_empty() {
         statements.push(wide_paragraph(
             "No decisive step, lost packet or random choice was found.",
         ));

@@ -1,6 +1,5 @@
 //! Finds the server version, rule or proposed fix with which a failure appears or disappears.
 
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use itertools::Itertools;
@@ -17,9 +16,10 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::error::Error;
+use crate::observer::{Interruption, unless_stopped};
 use crate::own_versions::OwnVersions;
 use crate::panics::try_run;
-use crate::pool::{Pool, ResultOrder, StopFlag};
+use crate::pool::{Pool, ResultOrder, StopFlag, break_if};
 use crate::sample::SampleBudget;
 use crate::seeds::Seeds;
 use crate::selected_finding::select_finding;
@@ -41,6 +41,8 @@ pub struct BisectOptions {
     pub check: Option<CheckId>,
     /// The number of worker threads.
     pub threads: usize,
+    /// Ends the bisection with the rows that it has finished.
+    pub interruption: Interruption,
 }
 
 impl BisectOptions {
@@ -61,7 +63,8 @@ impl BisectOptions {
                 seeds: Seeds(first..self.seeds.0.end.min(first + BLOCK_SEEDS)),
                 ..self.clone()
             };
-            if let (Some(_), _) = find_first(&block, &pool)? {
+            let (finding, _) = find_first(&block, &pool)?;
+            if finding.is_some() || self.interruption.is_requested() {
                 *self = block;
                 break;
             }
@@ -97,6 +100,9 @@ pub struct BisectReport {
     /// The processes whose version is not that of each row. Missing if there are none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub own_versions: Option<OwnVersions>,
+    /// True if the bisection was stopped, so that seeds or rows may be missing. Otherwise missing.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub stopped: bool,
 }
 
 impl BisectReport {
@@ -277,6 +283,12 @@ pub struct BisectedRuleEffect {
 pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
     let (finding, start) = find_first(options, &pool)?;
+    let first_seed = options.seeds.0.start;
+    let options = &BisectOptions {
+        seeds: Seeds(first_seed..first_seed + start.len() as u64),
+        ..options.clone()
+    };
+
     let harm = match &finding {
         Some(finding) => finding.signature.check.description().harm,
         None => Harm::Unnoticed,
@@ -294,6 +306,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         remedies: Vec::new(),
         tried: vec![under],
         own_versions: None,
+        stopped: options.interruption.is_requested(),
     };
     let Some(finding) = finding else {
         return Ok(report);
@@ -318,6 +331,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let vary_nodes = |uniform| bisection.command_for(uniform);
     report.own_versions = OwnVersions::of(&options.plan, &rows, &options.seeds, vary_nodes);
     report.tried = bisection.tried;
+    report.stopped = options.interruption.is_requested();
     Ok(report)
 }
 
@@ -342,7 +356,7 @@ fn find_first(
             }
             runs.push(BisectedRun::of(&report, identity.as_ref()));
         }
-        ControlFlow::Continue(())
+        break_if(options.interruption.is_requested() && !runs.is_empty())
     };
     pool.run(options.seeds.0.clone(), runner, work, collect)?;
     Ok((identity, runs))
@@ -363,28 +377,27 @@ impl Bisection<'_> {
         let plan = &self.options.plan;
         let mut runner = ScenarioRunner::new(Arc::clone(plan), version);
         let runs = self.options.seeds.0.clone().map(|seed| {
+            self.options.interruption.check()?;
             let report = try_run(plan, version, &mut runner, seed)?;
             Ok(BisectedRun::of(&report, Some(&self.finding)))
         });
         runs.collect()
     }
 
-    /// Runs each version, and compares it with the runs of an `affected` one.
+    /// Runs each version, and compares it with the runs of an `affected` one. After an
+    /// interruption, the last rows are missing.
     fn try_all(
         &mut self,
         versions: &[&'static Behaviour],
         affected: &[BisectedRun],
     ) -> Result<Vec<BisectedVersion>, Error> {
         let rows = self.pool.map(versions, |version| {
-            let runs = self.run(version)?;
-            Ok(BisectedVersion::new(
-                self.options,
-                version,
-                &runs,
-                affected,
-                self.harm,
-            ))
+            let runs = unless_stopped(self.run(version))?;
+            Ok(runs.map(|runs| {
+                BisectedVersion::new(self.options, version, &runs, affected, self.harm)
+            }))
         })?;
+        let rows: Vec<BisectedVersion> = rows.into_iter().while_some().collect();
 
         for row in &rows {
             // The starting version is usually one of the others too.
@@ -457,9 +470,12 @@ impl Bisection<'_> {
             let tried = if with.name == self.options.version.name {
                 self.try_all(&swapped, start)?
             } else {
-                let affected = self.run(with)?;
-                self.try_all(&swapped, &affected)?
+                let affected = unless_stopped(self.run(with))?;
+                self.try_all(&swapped, &affected.unwrap_or_default())?
             };
+            if tried.len() < swapped.len() {
+                break;
+            }
 
             let rules = rules.iter().zip(tried.chunks_exact(2));
             let turn = BisectedVersionPair {

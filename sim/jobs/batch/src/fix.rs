@@ -12,6 +12,7 @@ use rebound_sim::results::{RecordedRandomChoices, RunHarm, RunReport};
 use crate::counterfactual::unless_refused;
 use crate::error::Error;
 use crate::explain::run_with_phases;
+use crate::observer::Interruption;
 use crate::run_spec::RunSpec;
 
 /// Returns the fix for the worst harm of `case`, if that has a finding. The reruns have at most
@@ -35,6 +36,7 @@ pub fn find(
     let executor = RerunExecutor {
         schedule: case.schedule.as_ref(),
         flags_stale_reads: false,
+        interruption: Interruption::NEVER,
     };
     run.fix(&executor, budget)
 }
@@ -44,6 +46,7 @@ pub(crate) struct RerunExecutor<'a> {
     pub schedule: Option<&'a Arc<RecordedRandomChoices>>,
     /// True if the runs belong to a comparison, which turns `stale-read` on.
     pub flags_stale_reads: bool,
+    pub interruption: Interruption,
 }
 
 impl RerunExecutor<'_> {
@@ -63,6 +66,7 @@ impl RunExecutor for RerunExecutor<'_> {
     type Error = Error;
 
     fn execute(&self, run: &PlannedRun) -> Result<Option<Rerun>, Error> {
+        self.interruption.check()?;
         let Some(recorded) = unless_refused(self.spec(run).recorded())? else {
             return Ok(None);
         };

@@ -59,6 +59,7 @@ pub use mutate::{MutateOptions, MutateProgress, MutateReport, mutate};
 pub use shrink::{ShrinkOptions, ShrinkProgress, ShrinkReport, shrink};
 pub use swarm::{FaultSearchOptions, swarm};
 
+pub use rebound_pool::observer::Interruption;
 pub use rebound_pool::{
     Error, ProgressListener, Seeds, Shard, SweepOptions, SweepProgress, SweepResult,
     available_threads, files, memo, panics, pool, sample, sweep, verify,

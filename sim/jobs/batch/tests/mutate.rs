@@ -100,5 +100,7 @@ impl ProgressListener<MutateProgress> for Impatient {
 #[test]
 fn it_can_be_stopped() {
     let options = options(CLEAN, &InjectedDefect::ALL, 1);
-    assert_eq!(mutate(&options, &mut Impatient), Err(Error::Stopped));
+    let report = mutate(&options, &mut Impatient).unwrap();
+    assert!(report.stopped);
+    assert!(report.scenarios[0].broken.len() < InjectedDefect::ALL.len());
 }

@@ -189,7 +189,8 @@ impl KernelError {
 
     /// Returns whether the real machine is in trouble, and not the program.
     pub fn is_of_machine(&self) -> bool {
-        self.shortage().is_some() || matches!(self, KernelError::Killed | KernelError::NoDirectory(_))
+        self.shortage().is_some()
+            || matches!(self, KernelError::Killed | KernelError::NoDirectory(_))
     }
 
     /// Explains why `execve` has failed on a file that exists.
@@ -227,7 +228,10 @@ impl MachineShortage<'_> {
         use io::ErrorKind::{FileTooLarge, OutOfMemory, QuotaExceeded, StorageFull};
         if matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge) {
             Some(MachineShortage::Space(error))
-        } else if matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE)) {
+        } else if matches!(
+            Errno::from_io_error(error),
+            Some(Errno::MFILE | Errno::NFILE)
+        ) {
             Some(MachineShortage::Descriptors(error))
         } else if error.kind() == OutOfMemory {
             Some(MachineShortage::Memory(error))

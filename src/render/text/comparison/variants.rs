@@ -132,7 +132,8 @@ pub fn recipes(variants: &VariantComparison) -> Vec<&RecipeExcerpt> {
 
 /// Returns the answer of `--suggest`.
 pub fn conclusion(variants: &VariantComparison) -> Option<String> {
-    let tried = variants.search.as_ref()?.discarded.len() + variants.rows.len().saturating_sub(1);
+    let search = variants.search.as_ref()?;
+    let tried = search.discarded.len() + variants.rows.len().saturating_sub(1);
     let changes = count(tried as u64, "change");
     Some(match best(variants) {
         Some((_, change)) => {
@@ -149,6 +150,7 @@ pub fn conclusion(variants: &VariantComparison) -> Option<String> {
                 change.description
             )
         }
+        None if search.stopped => "No change was confirmed before the search stopped.".to_owned(),
         None if tried == 0 => "None of the known changes applies to this scenario.".to_owned(),
         None => format!("Tried {changes}. None has a clear gain."),
     })

@@ -335,4 +335,3 @@ pub struct FinalNodeState {
     /// The facts that it was asked for.
     pub inspection: InspectedNodeState,
 }
-

@@ -119,6 +119,7 @@ fn extent_of(finding: &FindingIdentity, report: &RunReport) -> FindingExtent {
 impl LossSearch<'_> {
     /// A run that ends without a report shows no gain.
     fn extent_without(&self, losses: &[&RecordedChoice]) -> Result<FindingExtent, Error> {
+        self.rerunner.interruption.check()?;
         let report = self.rerunner.without_choices(losses).run()?;
         let wanted = &self.rerunner.wanted;
         Ok(report.map_or(self.original, |report| extent_of(wanted, &report)))

@@ -35,7 +35,7 @@ pub use crate::delay_search::{
 };
 use crate::error::Error;
 use crate::explain::steps::{StepTimes, remove_each_step};
-use crate::observer::ProgressListener;
+use crate::observer::{Interruption, ProgressListener, unless_stopped};
 use crate::pool::available_threads;
 use crate::run_spec::RunSpec;
 use crate::selected_finding::select_finding;
@@ -64,6 +64,8 @@ pub struct RootCauseOptions {
     pub threads: usize,
     /// The wall-clock time after which a search for delays stops.
     pub max_time: Option<Duration>,
+    /// Ends the analysis with the parts that it has finished.
+    pub interruption: Interruption,
 }
 
 impl RootCauseOptions {
@@ -76,6 +78,7 @@ impl RootCauseOptions {
             samples_continuations: false,
             threads: available_threads(),
             max_time: None,
+            interruption: Interruption::NEVER,
         }
     }
 }
@@ -104,39 +107,34 @@ pub fn cause(
         wanted: FindingIdentity::of(finding),
         gaps: evidence_gaps(&run),
         threads: options.threads,
+        interruption: options.interruption,
     };
 
     let mut report = RootCauseReport::new(&run, finding);
+    let mut analyse = || {
+        let steps = ablate_steps(&variations, &run, finding, &decided, &step_times)?;
+        report.add_steps(steps);
+        report.needed_rule = variations.needed_rule()?;
+        report.losses = losses::ablate_losses(&variations, &run, finding, &decided)?;
+        (report.choices, report.needed_choices) =
+            test_choices(&variations, finding, &decided, report.losses.as_ref())?;
 
-    // A run that follows a given schedule has no random continuations.
-    if options.samples_continuations && !variations.follows_schedule() {
-        let found_at = Time(finding.at_ns);
-        let curve =
-            ReproductionCurve::sample(&variations, &decided, found_at, run.effective_events())?;
-        let story = summary::story(case, finding)?;
-        for jump in curve.decisive_jumps(&decided) {
-            report.turns.push(analyse_jump(&variations, &jump, &story)?);
+        // A run that follows a given schedule has no random continuations.
+        if options.samples_continuations && !variations.follows_schedule() {
+            let found_at = Time(finding.at_ns);
+            let events = run.effective_events();
+            let curve = ReproductionCurve::sample(&variations, &decided, found_at, events)?;
+            let story = summary::story(case, finding)?;
+            for jump in curve.decisive_jumps(&decided) {
+                report.turns.push(analyse_jump(&variations, &jump, &story)?);
+            }
+            report.futures = curve.futures;
+            report.curve = curve.points();
         }
-        report.futures = curve.futures;
-        report.curve = curve.points();
-    }
-
-    let steps = ablate_steps(&variations, &run, finding, &decided, &step_times)?;
-    report.losses = losses::ablate_losses(&variations, &run, finding, &decided)?;
-    (report.choices, report.needed_choices) =
-        test_choices(&variations, finding, &decided, report.losses.as_ref())?;
-
-    report.needed_rule = variations.needed_rule()?;
-    for step in steps {
-        let survives = step.without == Recurrence::Same;
-        let words = step.words.clone();
-        report.steps.push(TimelineStepAblation { words, survives });
-        if survives {
-            report.needless_step.get_or_insert(step);
-        } else {
-            report.needed_steps.push(step);
-        }
-    }
+        Ok(())
+    };
+    let finished = unless_stopped(analyse())?;
+    report.stopped = finished.is_none();
     Ok(report)
 }
 

@@ -61,6 +61,9 @@ pub struct RootCauseReport {
     /// The effect of the seed's delays. Missing unless the program starts its own servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delays: Option<DelayAblation>,
+    /// True if the analysis was stopped, so that its later parts are missing. Otherwise missing.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub stopped: bool,
 }
 
 /// A step or a random choice, and the run without it.
@@ -152,6 +155,20 @@ impl PacketLossAblation {
 }
 
 impl RootCauseReport {
+    /// Adds the effect of removing each of the `steps`.
+    pub(super) fn add_steps(&mut self, steps: Vec<NeededEvent>) {
+        for step in steps {
+            let survives = step.without == Recurrence::Same;
+            let words = step.words.clone();
+            self.steps.push(TimelineStepAblation { words, survives });
+            if survives {
+                self.needless_step.get_or_insert(step);
+            } else {
+                self.needed_steps.push(step);
+            }
+        }
+    }
+
     /// Returns the report about a `finding` of `run`, with no results yet.
     pub(super) fn new(run: &RunReport, finding: &Finding) -> RootCauseReport {
         RootCauseReport {
@@ -172,6 +189,7 @@ impl RootCauseReport {
             needless_step: None,
             needed_choices: Vec::new(),
             delays: None,
+            stopped: false,
         }
     }
 

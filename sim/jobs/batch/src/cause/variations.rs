@@ -11,6 +11,7 @@ use rebound_trial::paired::EvidenceGap;
 use super::report::NeededEvent;
 use crate::counterfactual::Counterfactual;
 use crate::error::Error;
+use crate::observer::Interruption;
 use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
 
@@ -24,6 +25,7 @@ pub(super) struct RootCauseRerunner<'a> {
     /// The gaps that the original run has too.
     pub gaps: Vec<EvidenceGap>,
     pub threads: usize,
+    pub interruption: Interruption,
 }
 
 impl RootCauseRerunner<'_> {
@@ -40,6 +42,7 @@ impl RootCauseRerunner<'_> {
     ) -> Result<u64, Error> {
         let pool = Pool::new(self.threads, ResultOrder::OfJobs);
         let reports = pool.map(numbers, |number| {
+            self.interruption.check()?;
             self.case.with_runner(|runner| run(runner, number))
         })?;
         let alike = reports.iter().filter_map(|report| self.wanted.find(report));
@@ -57,6 +60,7 @@ impl RootCauseRerunner<'_> {
         choices: &[&RecordedChoice],
     ) -> Result<Vec<Option<Recurrence>>, Error> {
         Pool::new(self.threads, ResultOrder::OfJobs).map(choices, |choice| {
+            self.interruption.check()?;
             let run = self.without_choices(&[choice]);
             let fate = run.fate(&self.wanted, &self.gaps)?;
             let judged = fate.filter(|fate| fate.is_judged);

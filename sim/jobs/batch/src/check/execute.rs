@@ -18,6 +18,7 @@ use super::foreign_seeds;
 use super::tasks::RegressionTask;
 use crate::error::Error;
 use crate::panics::try_run;
+use crate::pool::StopFlag;
 use crate::program_test::KeptTest;
 use crate::verify::{RunSpec, mismatch, rdrand_note};
 
@@ -293,7 +294,8 @@ impl RegressionTask {
         Ok(judged)
     }
 
-    /// Judges an expectation by the seeds `0..seeds`.
+    /// Judges an expectation by the seeds `0..seeds`. If it must `stop` before the last, it reports
+    /// what the others have shown.
     ///
     /// # Errors
     /// If the model panics.
@@ -302,19 +304,26 @@ impl RegressionTask {
         expectation: &Expectation,
         seeds: u64,
         fail_on: Option<&[Owner]>,
+        stop: &StopFlag,
     ) -> Result<JudgedTask, Error> {
         let mut tally = ExpectationTally::new(expectation);
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.version);
         let mut unexcused_seed = None;
-        for seed in 0..seeds {
+        let mut finished = 0;
+        for seed in (0..seeds).take_while(|seed| *seed == 0 || !stop.is_set()) {
             let run = try_run(&self.plan, self.version, &mut runner, seed)?;
             tally.add(seed, &run);
+            finished += 1;
             if !is_excused(&run, fail_on) {
                 unexcused_seed.get_or_insert(seed);
             }
         }
 
-        let outcome = tally.outcome();
+        let outcome = if finished < seeds {
+            tally.outcome_so_far()
+        } else {
+            tally.outcome()
+        };
         // With `fail_on`, the seed to replay is the first that it does not excuse.
         let violating_seed = if outcome == CheckOutcome::Failed {
             fail_on.and(unexcused_seed).or(tally.violating_seed())
@@ -326,7 +335,7 @@ impl RegressionTask {
             kind: ScenarioTestKind::Expectation,
             scenario: self.plan.path.clone(),
             version: self.version.name.to_owned(),
-            seeds: format!("0..{seeds}"),
+            seeds: format!("0..{finished}"),
             outcome,
             expected: tally.expected(),
             found: tally.found(),

@@ -152,6 +152,15 @@ impl<'a> ExpectationTally<'a> {
         }
     }
 
+    /// Judges a sample that was stopped before its last seed, and so cannot pass.
+    pub(crate) fn outcome_so_far(&self) -> CheckOutcome {
+        if self.is_refuted_early() && self.outcome() == CheckOutcome::Failed {
+            CheckOutcome::Failed
+        } else {
+            CheckOutcome::NotJudged
+        }
+    }
+
     /// Returns whether the expectation fails regardless of further runs.
     pub(crate) fn is_refuted_early(&self) -> bool {
         let by_verdict = match self.expectation.verdict {

@@ -25,7 +25,7 @@ use rebound_sim::results::{CheckOutcome, Owner, ScenarioTestResult};
 
 use crate::error::Error;
 use crate::observer::ProgressListener;
-use crate::pool::{Pool, ResultOrder, available_threads};
+use crate::pool::{JobOutcome, Pool, ResultOrder, StopFlag, available_threads};
 use crate::{files, memory_limit};
 use execute::JudgedTask;
 use file::RegressionEntry;
@@ -139,11 +139,12 @@ impl<E: Into<Error>> From<E> for RegressionCheckError {
 /// Real servers get a scenario's first expectation that names their release. Without one, they get
 /// those that name the modelled version nearest to theirs, and those that name no version. A
 /// regression entry runs on the software that it was kept with. Keeping also adds the flagged seeds of
-/// real servers and programs.
+/// real servers and programs. If the observer stops the check, the report has the finished items, and
+/// nothing is kept.
 ///
 /// # Errors
 /// If a file is invalid, an override does not fit a scenario, a program cannot run, a seed is not
-/// deterministic, the model panics, or the observer stops the check.
+/// deterministic, the model panics, or the observer stops the check before its first item.
 pub fn check(
     options: &RegressionCheckOptions,
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
@@ -209,7 +210,7 @@ pub fn check(
         .map(|pinned| &entries[pinned.entry])
         .collect();
     let fail_on = subject.fail_on.as_deref();
-    let judged = judge_all(&items, &selected, &file, fail_on, threads, observer)?;
+    let (judged, stopped) = judge_all(&items, &selected, &file, fail_on, threads, observer)?;
     if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
         return Err(RegressionCheckError {
             error: error.clone(),
@@ -222,7 +223,7 @@ pub fn check(
     }
 
     let mut judged: Vec<JudgedTask> = judged.into_iter().flatten().collect();
-    let kept = if keeps {
+    let kept = if keeps && !stopped {
         keep::update_entries(
             &mut entries,
             stored.len(),
@@ -233,7 +234,7 @@ pub fn check(
     } else {
         Vec::new()
     };
-    if entries != stored {
+    if entries != stored && !stopped {
         RegressionFile::update(&file, &stored, entries)?;
     }
 
@@ -246,6 +247,7 @@ pub fn check(
         report: CheckReport {
             skipped: selection.skipped,
             warnings,
+            stopped,
             harm_changes: harm_changes.cloned().collect(),
             smallest_clean_sample: samples::smallest_clean(&items, &judged),
             ..CheckReport::new(judged.iter().map(|judged| judged.item.clone()).collect())
@@ -269,6 +271,19 @@ impl<O: ProgressListener<RegressionCheckProgress>> ObservedPool<'_, O> {
         jobs: &[J],
         work: impl Fn(&J) -> Result<T, Error> + Sync,
     ) -> Result<Vec<T>, Error> {
+        let results = self.map_until_stopped(jobs, work)?;
+        if results.len() < jobs.len() {
+            return Err(Error::Stopped);
+        }
+        Ok(results)
+    }
+
+    /// Like [`map`](Self::map), but the last results are missing if the observer stops the check.
+    fn map_until_stopped<J: Sync, T: Send>(
+        &mut self,
+        jobs: &[J],
+        work: impl Fn(&J) -> Result<T, Error> + Sync,
+    ) -> Result<Vec<T>, Error> {
         let tick = |results: &[T]| {
             self.observer.progress(&RegressionCheckProgress {
                 judged: results.len(),
@@ -276,9 +291,12 @@ impl<O: ProgressListener<RegressionCheckProgress>> ObservedPool<'_, O> {
                 failed: Vec::new(),
             })
         };
-        Pool::new(self.threads, ResultOrder::OfJobs).map_all(jobs.iter(), work, tick)
+        Pool::new(self.threads, ResultOrder::OfJobs).map_observed(jobs, work, tick)
     }
 }
+
+/// The results of the first tasks of a check, and whether the observer has stopped it.
+type JudgedTasks = (Vec<Result<JudgedTask, Error>>, bool);
 
 /// Judges items in parallel; the results are in the items' order. The first items belong to
 /// `entries`, which were read from `file`.
@@ -289,34 +307,34 @@ fn judge_all(
     fail_on: Option<&[Owner]>,
     threads: usize,
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
-) -> Result<Vec<Result<JudgedTask, Error>>, Error> {
+) -> Result<JudgedTasks, Error> {
     // Errors count as results, so that one broken task does not stop the others.
-    let judge = |(index, item): (usize, &RegressionTask)| {
-        Ok(match &item.what {
+    let judge = |(): &mut (), (index, item): (usize, &RegressionTask), stop: &StopFlag| {
+        JobOutcome::<_, Error>::Done(match &item.what {
             RegressionTaskKind::Seed(seed, _) => {
                 item.judge_entry(*seed, entries[index], file, fail_on)
             }
             RegressionTaskKind::Expectation(index, seeds) => {
-                item.judge_expectation(&item.plan.expect[*index], *seeds, fail_on)
+                item.judge_expectation(&item.plan.expect[*index], *seeds, fail_on, stop)
             }
         })
     };
 
-    // Each tick reports only the failures since the previous one.
-    let mut reported = 0;
-    let tick = |judged: &[Result<JudgedTask, Error>]| {
-        let new = judged[reported..]
-            .iter()
-            .flatten()
-            .map(|task| &task.result.item);
-        let failed = new.filter(|item| item.outcome == CheckOutcome::Failed);
-        reported = judged.len();
-        observer.progress(&RegressionCheckProgress {
-            judged: judged.len(),
+    let mut judged = Vec::new();
+    let mut stopped = false;
+    let collect = |new: Vec<Result<JudgedTask, Error>>| {
+        let results = new.iter().flatten().map(|task| &task.result.item);
+        let failed = results.filter(|item| item.outcome == CheckOutcome::Failed);
+        let answer = observer.progress(&RegressionCheckProgress {
+            judged: judged.len() + new.len(),
             of: items.len(),
             failed: failed.cloned().collect(),
-        })
+        });
+        judged.extend(new);
+        stopped |= answer.is_break();
+        answer
     };
 
-    Pool::new(threads, ResultOrder::OfJobs).map_all(items.iter().enumerate(), judge, tick)
+    Pool::new(threads, ResultOrder::OfJobs).run(items.iter().enumerate(), || (), judge, collect)?;
+    Ok((judged, stopped))
 }

@@ -36,6 +36,9 @@ pub struct CheckReport {
     /// The commands to run next. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub next: Vec<String>,
+    /// True if the check was stopped, so that items or seeds are missing. Otherwise missing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stopped: bool,
     /// The fewest seeds with which an expectation that needs no flagged run has passed.
     #[serde(skip)]
     pub smallest_clean_sample: Option<u64>,
@@ -65,6 +68,7 @@ impl CheckReport {
         self.harm_changes.extend(other.harm_changes);
         self.retested.extend(other.retested);
         self.next.extend(other.next);
+        self.stopped |= other.stopped;
 
         let samples = [self.smallest_clean_sample, other.smallest_clean_sample];
         self.smallest_clean_sample = samples.into_iter().flatten().min();

@@ -20,6 +20,7 @@ use super::variants::{
 };
 use crate::error::Error;
 use crate::fix::RerunExecutor;
+use crate::observer::{Interruption, unless_stopped};
 use crate::pool::Pool;
 use crate::seeds::Seeds;
 use rebound_advice::change::ChangeSet;
@@ -120,6 +121,7 @@ impl RankedSuggestion {
 struct ScenarioChangeSearch<'a> {
     baseline: &'a ScenarioVariant,
     pool: Pool,
+    interruption: Interruption,
     /// The baseline's runs of the comparison's seeds.
     runs: RunsBySeed,
     harms: Vec<ScreenedHarm>,
@@ -129,7 +131,8 @@ struct ScenarioChangeSearch<'a> {
 
 /// Tries the changes that apply to `baseline`, and reports the promising ones, the best first.
 ///
-/// Without `seeds` it uses 5 to 20, fewer for a scenario with more events.
+/// Without `seeds` it uses 5 to 20, fewer for a scenario with more events. After an `interruption`,
+/// the report has the changes that have run on all seeds.
 ///
 /// # Errors
 /// If there are too few or too many seeds, the baseline cannot run or is not deterministic, or the
@@ -138,9 +141,10 @@ pub fn suggest(
     baseline: &ScenarioVariant,
     seeds: Option<Seeds>,
     threads: usize,
+    interruption: Interruption,
 ) -> Result<CompareReport, Error> {
     let pool = pool_for(std::slice::from_ref(baseline), threads);
-    let (seeds, runs) = run_baseline(baseline, seeds, &pool)?;
+    let (seeds, runs) = run_baseline(baseline, seeds, &pool, interruption)?;
 
     let following =
         (0..seeds.count().min(MAX_SCREENED_SEEDS)).map(|offset| seeds.0.end.wrapping_add(offset));
@@ -149,23 +153,18 @@ pub fn suggest(
         baseline,
         harms: screened_harms(&runs, &RunsBySeed::from_iter(following)),
         pool,
+        interruption,
         runs,
         discarded: BTreeMap::new(),
     };
 
-    let finalists = search.finalists()?;
     let mut ranked: Vec<RankedSuggestion> = Vec::new();
-    for finalist in &finalists {
-        if let Some(row) = search.confirm(finalist, finalists.len())? {
-            let beaten = ranked.iter().position(|other| row.beats(other));
-            ranked.insert(beaten.unwrap_or(ranked.len()), row);
-        }
-    }
+    let stopped = unless_stopped(search.rank(&mut ranked))?.is_none();
 
     let first_row = tally_variant(baseline, &search.runs).report(None, 0);
     let rows = ranked.into_iter().map(|row| (row.scenario, row.summary));
     let rows = std::iter::once(first_row).chain(rows);
-    Ok(assemble(&seeds, rows, Some(search.screening())))
+    Ok(assemble(&seeds, rows, Some(search.screening(stopped))))
 }
 
 /// Runs the unchanged scenario, and returns the seeds that it chose or was given.
@@ -173,10 +172,12 @@ fn run_baseline(
     baseline: &ScenarioVariant,
     seeds: Option<Seeds>,
     pool: &Pool,
+    interruption: Interruption,
 ) -> Result<(Seeds, RunsBySeed), Error> {
     // The `verified` seed runs twice, to check determinism.
     let run = |range: std::ops::Range<u64>, verified: Option<u64>| {
         pool.map(range, |seed| {
+            interruption.check()?;
             Ok((seed, baseline.run(seed, verified == Some(seed))?))
         })
     };
@@ -280,6 +281,18 @@ fn screened_harms(compared: &RunsBySeed, following: &RunsBySeed) -> Vec<Screened
 }
 
 impl ScenarioChangeSearch<'_> {
+    /// Adds each confirmed change to `ranked`, the best first.
+    fn rank(&mut self, ranked: &mut Vec<RankedSuggestion>) -> Result<(), Error> {
+        let finalists = self.finalists()?;
+        for finalist in &finalists {
+            if let Some(row) = self.confirm(finalist, finalists.len())? {
+                let beaten = ranked.iter().position(|other| row.beats(other));
+                ranked.insert(beaten.unwrap_or(ranked.len()), row);
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the most promising changes: the best against each harm, and then the others.
     fn finalists(&mut self) -> Result<Vec<ChangeSet>, Error> {
         let plan = &self.baseline.plan;
@@ -287,6 +300,7 @@ impl ScenarioChangeSearch<'_> {
         let executor = RerunExecutor {
             schedule: None,
             flags_stale_reads: true,
+            interruption: self.interruption,
         };
         let case = PlannedRun::new(Arc::clone(plan), self.baseline.version, first_seed);
         let mut reruns = Reruns::new(&executor, case);
@@ -346,13 +360,14 @@ impl ScenarioChangeSearch<'_> {
         let variant = ScenarioVariant::new(candidate.label(), plan, version);
 
         let seeds: Vec<u64> = self.runs.keys().copied().collect();
-        let results = self
-            .pool
-            .map(seeds, |seed| match variant.run(seed, false) {
+        let results = self.pool.map(seeds, |seed| {
+            self.interruption.check()?;
+            match variant.run(seed, false) {
                 // A real server may refuse a setting.
                 Err(Error::Process(why)) => Ok(Err(format!("with seed {seed}, {why}"))),
                 result => Ok(Ok((seed, result?))),
-            })?;
+            }
+        })?;
         let runs: RunsBySeed = match results.into_iter().collect() {
             Ok(runs) => runs,
             Err(reason) => {
@@ -419,7 +434,7 @@ impl ScenarioChangeSearch<'_> {
         self.harms.iter().map(assess).collect()
     }
 
-    fn screening(&self) -> SuggestionScreening {
+    fn screening(&self, stopped: bool) -> SuggestionScreening {
         let seeds = self.harms.iter().map(|harm| harm.seed).sorted().dedup();
         let discarded = self.discarded.iter();
         SuggestionScreening {
@@ -430,6 +445,7 @@ impl ScenarioChangeSearch<'_> {
                     reason: reason.clone(),
                 })
                 .collect(),
+            stopped,
         }
     }
 }

@@ -44,10 +44,10 @@ pub struct MutateProgress {
     pub of: u64,
 }
 
-/// Runs every scenario with every defect.
+/// Runs every scenario with every defect, or until the observer stops the job.
 ///
 /// # Errors
-/// If a scenario needs real servers, the unmodified model panics, or the observer stops the job.
+/// If a scenario needs real servers, or the unmodified model panics.
 pub fn mutate(
     options: &MutateOptions,
     observer: &mut impl ProgressListener<MutateProgress>,
@@ -77,7 +77,7 @@ pub fn mutate(
         UnmutatedRuns::run(plan, version, &options.seeds)
     };
     let tick = |done: &[_]| progress(done.len(), plans * (1 + options.defects.len()));
-    let unmodified = pool.map_all(options.plans.iter(), run_unmodified, tick)?;
+    let unmodified = pool.map_observed(options.plans.iter(), run_unmodified, tick)?;
 
     // A scenario that fails without a defect cannot detect one.
     let mut pairs = Vec::new();
@@ -89,7 +89,8 @@ pub fn mutate(
     let try_defect =
         |&(index, defect): &(usize, _)| Ok((index, unmodified[index].try_defect(defect)?));
     let tick = |done: &[_]| progress(plans + done.len(), plans + pairs.len());
-    let tried = pool.map_all(pairs.iter(), try_defect, tick)?;
+    let tried = pool.map_observed(pairs.iter(), try_defect, tick)?;
+    let stopped = unmodified.len() < plans || tried.len() < pairs.len();
 
     let mut scenarios: Vec<ScenarioMutationResults> = unmodified
         .into_iter()
@@ -103,5 +104,6 @@ pub fn mutate(
         model: MODEL.to_owned(),
         seeds: options.seeds.to_string(),
         scenarios,
+        stopped,
     })
 }

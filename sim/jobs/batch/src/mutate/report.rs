@@ -16,6 +16,9 @@ pub struct MutateReport {
     pub seeds: String,
     /// The scenarios, in the requested order.
     pub scenarios: Vec<ScenarioMutationResults>,
+    /// True if the job was stopped, so that scenarios or defects are missing. Otherwise missing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stopped: bool,
 }
 
 /// The results of one scenario.

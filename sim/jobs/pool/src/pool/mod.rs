@@ -126,21 +126,6 @@ impl Pool {
         self.results_observed(jobs, || (), |(), job| work(job), tick)
     }
 
-    /// Like [`map_observed`](Self::map_observed), but a missing result is [`Error::Stopped`].
-    pub fn map_all<J, T: Send>(
-        &self,
-        jobs: impl ExactSizeIterator<Item = J> + Send,
-        work: impl Fn(J) -> Result<T, Error> + Sync,
-        tick: impl FnMut(&[T]) -> ControlFlow<()>,
-    ) -> Result<Vec<T>, Error> {
-        let count = jobs.len();
-        let results = self.map_observed(jobs, work, tick)?;
-        if results.len() < count {
-            return Err(Error::Stopped);
-        }
-        Ok(results)
-    }
-
     /// Like [`map_observed`](Self::map_observed), with a `state` for each thread.
     pub fn results_observed<J, S, T: Send, E: Send + From<Panic>>(
         &self,

@@ -69,7 +69,8 @@ impl ProgramCommand {
             .first()
             .filter(|name| !name.is_empty())
             .map(Path::new);
-        let name = name.ok_or_else(|| ProgramError::new("is empty; expected a command".to_owned()))?;
+        let name =
+            name.ok_or_else(|| ProgramError::new("is empty; expected a command".to_owned()))?;
         let is_bare = name.parent() == Some(Path::new(""));
         if !is_bare && name.is_dir() {
             return Err(ProgramError::new(

@@ -154,17 +154,17 @@ impl ProgramSet {
             kept_files.clear().map_err(unwritable_files)?;
         }
 
-        let config = SessionConfig::for_programs(plan, version, choices.seed).map_err(ServerError::new)?;
+        let config =
+            SessionConfig::for_programs(plan, version, choices.seed).map_err(ServerError::new)?;
         let programs = self.begin_run(kept_files);
         let frontend = ProgramClientIo::new(&config, &programs);
         let mut bridge = RealClientBridge::new(&config, frontend);
         bridge.may_start_over = may_start_over;
         let mut controller = FailoverController::of(&config);
-        let mut run = bridge
-            .execute_run(
-                choices,
-                controller.as_mut().map(|controller| controller as _),
-            )?;
+        let mut run = bridge.execute_run(
+            choices,
+            controller.as_mut().map(|controller| controller as _),
+        )?;
 
         // A runtime reads its trusted CAs when it starts, so a program that has turned out to use
         // TLS must start over. Any other keeps its environment, and with it its trace.
@@ -207,7 +207,8 @@ impl ProgramSet {
             return Err(match facts.loops.current_loop(facts.now) {
                 Some(streak) => {
                     let found = overload::describe_loop(&config, facts, &streak);
-                    ServerError::new(format!("{found} Then {error}")).of_machine(error.is_of_machine())
+                    ServerError::new(format!("{found} Then {error}"))
+                        .of_machine(error.is_of_machine())
                 }
                 None => error,
             });

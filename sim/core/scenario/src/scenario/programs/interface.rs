@@ -6,9 +6,9 @@ use std::sync::Arc;
 use rebound_engine::{Duration, ReplayFallback, Schedule, Time};
 use rebound_server::valkey::Behaviour;
 
-use super::{ProgramReport, ServerError};
 use super::journal::DelaySelection;
 use super::sockets::{EndpointAction, PeerArrival, ProgramEndpoint};
+use super::{ProgramReport, ServerError};
 use crate::scenario::Plan;
 
 /// A list of programs that can be run.

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::error::Error;
 use crate::memory_limit;
-use crate::observer::ProgressListener;
+use crate::observer::{ProgressListener, unless_stopped};
 use target::SeedRetest;
 
 pub use report::RetestedSeed;
@@ -27,11 +27,10 @@ pub use report::RetestedSeed;
 /// report has a [`RetestedSeed`] for each item. The changes are those of the runs as they were kept.
 ///
 /// An item passes if no finding remains, none is new, and no worse harm has come. A seed that cannot run, or whose runs show
-/// nothing, is not judged.
+/// nothing, is not judged. If the observer stops the retest, the report has the seeds that have run.
 ///
 /// # Errors
-/// If a file is invalid, an override does not fit a scenario, the model panics, or the observer
-/// stops the check.
+/// If a file is invalid, an override does not fit a scenario, or the model panics.
 pub fn retest(
     options: &RegressionCheckOptions,
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
@@ -49,14 +48,20 @@ pub fn retest(
     let threads = memory_limit::max_threads(options.threads, plans);
     let mut runner = ObservedPool { threads, observer };
     let fail_on = subject.fail_on.as_deref();
-    let mut evidence = runner.map(&retests, |retest| retest.collect_evidence(fail_on))?;
-    other_seeds::search(
-        &retests,
-        &mut evidence,
-        options.seeds_per_scenario,
-        fail_on,
-        &mut runner,
-    )?;
+    let collect = |retest: &SeedRetest<'_>| retest.collect_evidence(fail_on);
+    let mut evidence = runner.map_until_stopped(&retests, collect)?;
+
+    let mut stopped = evidence.len() < retests.len();
+    if !stopped {
+        let seeds = options.seeds_per_scenario;
+        let searched = other_seeds::search(&retests, &mut evidence, seeds, fail_on, &mut runner);
+        stopped = unless_stopped(searched)?.is_none();
+    }
+    for evidence in &mut evidence {
+        if stopped && evidence.needs_other_seeds && evidence.other_seeds == 0 {
+            evidence.doubt_gone_findings("the check was stopped before other seeds ran".to_owned());
+        }
+    }
 
     for (retest, evidence) in retests.iter().zip(&mut evidence) {
         retest.doubt_foreign_seed(evidence);
@@ -67,9 +72,11 @@ pub fn retest(
     // An edit of the scenario can explain a finding that was not judged. `--keep` would record all
     // seeds, so the advice needs the changes of all.
     let seeds = &results.report.retested;
-    if seeds.iter().any(|seed| !seed.not_judged.is_empty()) {
-        results.changes = judge_as_kept(&pinned, &entries, &file, &mut runner)?;
+    if !stopped && seeds.iter().any(|seed| !seed.not_judged.is_empty()) {
+        let judged = judge_as_kept(&pinned, &entries, &file, &mut runner);
+        results.changes = unless_stopped(judged)?.unwrap_or(results.changes);
     }
+    results.report.stopped = stopped;
     Ok(results)
 }
 

@@ -18,6 +18,7 @@ use super::state::count_runs;
 use super::work::{VERIFY_EVERY, measure_run};
 use crate::error::Error;
 use crate::memory_limit;
+use crate::observer::{Interruption, unless_stopped};
 use crate::own_versions::{self, OwnVersions};
 use crate::pool::{Pool, ResultOrder};
 use crate::seeds::Seeds;
@@ -77,15 +78,17 @@ pub(super) fn pool_for(variants: &[ScenarioVariant], threads: usize) -> Pool {
 }
 
 /// Runs every seed under every variant, and compares the variants of each case, which must be
-/// adjacent.
+/// adjacent. After an `interruption`, the report has the finished cases, or else the finished seeds of
+/// the first.
 ///
 /// # Errors
-/// If there is no variant, there are too many runs, a seed is not deterministic, or the model
-/// panics.
+/// If there is no variant, there are too many runs, a seed is not deterministic, the model panics, or
+/// no seed has finished.
 pub fn compare_variants(
     variants: &[ScenarioVariant],
     seeds: &Seeds,
     threads: usize,
+    interruption: Interruption,
 ) -> Result<CompareReport, Error> {
     if count_runs(seeds, variants.len())? == 0 {
         return Err(Error::Input(
@@ -95,8 +98,15 @@ pub fn compare_variants(
 
     let mut rows = Vec::new();
     let mut harm_rows = Vec::new();
+    let mut finished_seeds = 0;
     for case in variants.chunk_by(|variant, next| variant.case == next.case) {
-        let (tallies, harms) = run_case(case, seeds, threads)?;
+        let (tallies, harms, finished) = run_case(case, seeds, threads, interruption)?;
+        // All rows of a report have the same seeds.
+        if finished == 0 || finished < finished_seeds {
+            break;
+        }
+        finished_seeds = finished;
+
         let mut of_case = Vec::new();
         for (index, (variant, tally)) in case.iter().zip(&tallies).enumerate() {
             let baseline = (index > 0).then(|| &tallies[0]);
@@ -116,38 +126,54 @@ pub fn compare_variants(
         harm_rows.extend(of_case);
     }
 
+    if rows.is_empty() {
+        return Err(Error::Stopped);
+    }
+
     let table = HarmTable {
         rows: harm_rows,
         own_versions: own_versions_of(variants, seeds),
     };
     Ok(CompareReport {
         tables: vec![table],
+        seeds: seeds.to_coverage(finished_seeds),
         ..assemble(seeds, rows.into_iter(), None)
     })
 }
 
+/// Returns the results of the variants of one case, and the number of seeds that they have finished.
 fn run_case<'a>(
     case: &'a [ScenarioVariant],
     seeds: &Seeds,
     threads: usize,
-) -> Result<(Vec<VariantTally<'a>>, CaseTally), Error> {
+    interruption: Interruption,
+) -> Result<(Vec<VariantTally<'a>>, CaseTally, u64), Error> {
     let pool = pool_for(case, threads);
     let mut tallies: Vec<VariantTally<'_>> = case.iter().map(VariantTally::new).collect();
     let mut harms = CaseTally::new(case.len());
+    let mut finished = 0;
 
     for batch in &seeds.0.clone().chunks(RUNS_PER_BATCH.div_ceil(case.len())) {
-        let jobs: Vec<(u64, usize)> = batch.cartesian_product(0..case.len()).collect();
-        let runs = pool.map(&jobs, |&(seed, index)| {
-            case[index].run(seed, seed.is_multiple_of(VERIFY_EVERY))
+        let seeds: Vec<u64> = batch.collect();
+        let jobs = seeds.iter().copied().cartesian_product(case);
+        let runs = pool.map(jobs, |(seed, variant)| {
+            let run = || variant.run(seed, seed.is_multiple_of(VERIFY_EVERY));
+            unless_stopped(interruption.check().and_then(|()| run()))
         })?;
-        for (&(seed, index), run) in jobs.iter().zip(&runs) {
-            tallies[index].add(seed, run);
-        }
-        for runs_of_seed in runs.chunks(case.len()) {
+        let runs: Vec<_> = runs.into_iter().while_some().collect();
+
+        for (seed, runs_of_seed) in seeds.iter().zip(runs.chunks_exact(case.len())) {
+            for (tally, run) in tallies.iter_mut().zip(runs_of_seed) {
+                tally.add(*seed, run);
+            }
             harms.add(runs_of_seed);
+            finished += 1;
+        }
+        if interruption.is_requested() {
+            break;
         }
     }
-    Ok((tallies, harms))
+    Ok((tallies, harms, finished))
 }
 
 /// Ranks the variant at `index` of its `case`, whose results are `rows` and `harms`.

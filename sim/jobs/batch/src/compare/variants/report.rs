@@ -100,6 +100,9 @@ pub struct SuggestionScreening {
     pub screening_seeds: Vec<String>,
     /// The changes that were not ranked.
     pub discarded: Vec<DiscardedSuggestion>,
+    /// True if the search was stopped, so that changes are missing. Otherwise missing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stopped: bool,
 }
 
 /// A change that was tried and not ranked.
