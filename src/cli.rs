@@ -223,6 +223,7 @@ pub fn parse() -> Result<Cli, ExitCode> {
         if cli.global.json {
             cli.global.format = OutputFormat::Json;
         }
+        cli.global.git_bisect &= crate::help::option_applies_to("git_bisect", &cli.command_name);
         MESSAGE_COLOR.get_or_init(|| cli.global.color);
         Ok(cli)
     });
@@ -266,7 +267,7 @@ fn print_help_or_error(error: clap::Error) -> ExitCode {
 
     if error.use_stderr() {
         if let Some(answer) = crate::hints::for_rejected_log(&error) {
-            crate::output::print_multiline(&answer.text);
+            crate::output::print_multiline(&answer);
         } else {
             crate::hints::improve(&mut error, &program, &escaped);
             print_usage_error(&render_error(&error));

@@ -96,18 +96,31 @@ pub struct Failure {
     pub exit: Exit,
     /// The message, without the program's name.
     pub message: String,
+    /// True if a reader has refused the contents of an input file.
+    pub is_of_input: bool,
 }
 
 impl Failure {
     /// Creates a failure that ends the program with `exit`.
     pub fn new(exit: Exit, message: impl ToString) -> Failure {
-        let message = message.to_string();
-        Failure { exit, message }
+        Failure {
+            exit,
+            message: message.to_string(),
+            is_of_input: false,
+        }
     }
 
     /// Creates a failure for bad usage or input.
     pub fn usage(message: impl ToString) -> Failure {
         Failure::new(Exit::Usage, message)
+    }
+
+    /// Creates a failure for an input file whose contents are refused.
+    pub fn of_input(message: impl ToString) -> Failure {
+        Failure {
+            is_of_input: true,
+            ..Failure::usage(message)
+        }
     }
 }
 
@@ -123,12 +136,11 @@ pub fn check_identical(seed: u64, first: &RunReport, second: &RunReport) -> Resu
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
         let exit = match &error {
-            Error::Scenario(_)
-            | Error::Input(_)
-            | Error::Process(_)
-            | Error::Machine(_)
-            | Error::File(_)
-            | Error::Resume(_) => Exit::Usage,
+            Error::Scenario(_) => return Failure::of_input(error),
+            Error::File(error) => return error.clone().into(),
+            Error::Input(_) | Error::Process(_) | Error::Machine(_) | Error::Resume(_) => {
+                Exit::Usage
+            }
             Error::Nondeterminism(_) => Exit::Nondeterminism,
             Error::Panicked { .. } => Exit::Internal,
             Error::Stopped => Exit::Inconclusive,
@@ -139,7 +151,10 @@ impl From<Error> for Failure {
 
 impl From<FileError> for Failure {
     fn from(error: FileError) -> Failure {
-        Failure::usage(error)
+        match error {
+            FileError::Read(_) => Failure::of_input(error),
+            FileError::Write(_) => Failure::usage(error),
+        }
     }
 }
 

@@ -135,8 +135,9 @@ const EXAMPLES: &[&str] = &[
     "man --out man1",
 ];
 
-/// Returns whether a global option affects `command`. Every command accepts all of them.
-fn option_applies_to(option: &str, command: &str) -> bool {
+/// Returns whether a global option affects `command`. Every command accepts all of them, because
+/// they can precede its name.
+pub fn option_applies_to(option: &str, command: &str) -> bool {
     let prints_a_file = matches!(command, "schema" | "completions" | "man");
     let is_a_listing = prints_a_file || matches!(command, "versions" | "libraries" | "scenarios");
     match option {
@@ -155,18 +156,7 @@ fn option_applies_to(option: &str, command: &str) -> bool {
                 | "test"
                 | "versions"
         ),
-        "git_bisect" => matches!(
-            command,
-            "run"
-                | "sweep"
-                | "check"
-                | "explore"
-                | "conform"
-                | "serve"
-                | "check-history"
-                | "audit"
-                | "test"
-        ),
+        "git_bisect" => !is_a_listing && !matches!(command, "init" | "tui"),
         _ => true,
     }
 }
@@ -187,8 +177,7 @@ pub fn arrange(program: Command) -> Command {
         .mut_subcommands(|command| arrange_subcommand(command, &globals))
 }
 
-/// Adds the global options to a subcommand's help, and ends it with the examples and the global
-/// options that have no effect there.
+/// Adds the global options that affect a subcommand to its help, and ends it with the examples.
 fn arrange_subcommand(command: Command, globals: &[Arg]) -> Command {
     let name = command.get_name().to_owned();
     // A command's own copy of a global option takes the place of the inherited one.
@@ -198,14 +187,6 @@ fn arrange_subcommand(command: Command, globals: &[Arg]) -> Command {
     let mut after = render_examples(&name);
     if let Some(notes) = command.get_after_help() {
         after = format!("{notes}\n\n{after}");
-    }
-    let ignored: String = globals
-        .iter()
-        .filter(|option| !option_applies_to(option.get_id().as_str(), &name))
-        .map(option_synopsis)
-        .collect();
-    if !ignored.is_empty() {
-        after = format!("{after}\n\nAccepted but ignored:{ignored}");
     }
     command.after_help(after)
 }
@@ -255,15 +236,6 @@ fn describe(option: Arg, command: Option<&str>) -> Arg {
     // Clap's own list of documented values would switch the whole help to its long layout.
     let help = format!("{help}{}", possible_values(&option));
     option.help(help).hide_possible_values(true)
-}
-
-/// Returns a line break, and a line with the names and values of `option`.
-fn option_synopsis(option: &Arg) -> String {
-    let short = option
-        .get_short()
-        .map_or(String::new(), |short| format!("-{short},"));
-    let long = option.get_long().unwrap_or_default();
-    format!("\n  {short:3} --{long}{}", possible_values(option))
 }
 
 fn possible_values(option: &Arg) -> String {
@@ -378,9 +350,8 @@ mod tests {
     #[test]
     fn an_option_that_does_not_apply_is_hidden_but_accepted() {
         assert!(help("run").contains("--git-bisect"));
-        let libraries = help("libraries");
-        let (options, ignored) = libraries.split_once("Accepted but ignored:").unwrap();
-        assert!(!options.contains("--quiet") && ignored.contains("-q, --quiet"));
+        assert!(help("compare").contains("--git-bisect"));
+        assert!(!help("libraries").contains("--quiet"));
         for words in [
             ["rebound", "libraries", "-q"],
             ["rebound", "-q", "libraries"],

@@ -79,11 +79,12 @@ fn explain_failure(failure: &Failure, inputs: &[PathBuf]) {
         answers.extend(inputs.iter().filter_map(|input| hints::for_log(input)));
     }
     for answer in &answers {
-        output::print_multiline(&answer.text);
+        output::print_multiline(answer);
     }
 
-    let is_about_log = |answer: &hints::LogAnswer| failure.message.contains(&answer.name);
-    if !answers.iter().any(is_about_log) {
+    // With other inputs, the complaint may be about one of those.
+    let has_only_logs = !inputs.is_empty() && answers.len() == inputs.len();
+    if !(failure.is_of_input && has_only_logs) {
         print_failure(failure);
     }
 }

@@ -255,7 +255,7 @@ def wait(rebound):
 def test_must_wait(rebound): wait(rebound)
 @pytest.mark.rebound
 def test_waits(rebound): wait(rebound)
-@pytest.mark.rebound(fail_on="client")
+@pytest.mark.rebound
 def test_correct(rebound): shop.survive(rebound, "frozen-primary")
 """
     result = run(source, *options, plugins=["xdist"])

@@ -35,8 +35,6 @@ pub struct BaselineArguments {
 enum ExitZeroOn {
     /// All findings
     All,
-    /// Findings that the latest --since report also has, which --since alone excuses too
-    Known,
 }
 
 impl BaselineArguments {

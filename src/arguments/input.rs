@@ -88,7 +88,7 @@ pub fn read_document<T: DeserializeOwned>(
             Ok(_) => format!("is another kind of file: {expected}"),
             Err(message) => message,
         };
-        return Err(Failure::usage(format!("{name} {message}")));
+        return Err(Failure::of_input(format!("{name} {message}")));
     }
 
     serde_json::from_str(json)
@@ -107,7 +107,7 @@ fn read_and_recognise(path: &Path, name: &str, expected: &str) -> Result<ReportI
         if has_scenario_extension || (is_small && resembles_scenario(&text)) {
             return Ok(ReportInput::Scenario);
         }
-        Err(Failure::usage(format!("{name} {message}")))
+        Err(Failure::of_input(format!("{name} {message}")))
     })
 }
 

@@ -49,7 +49,7 @@ pub fn report_all(messages: impl Iterator<Item = String>) -> Failure {
         print_failure(&Failure::usage(earlier));
         later
     });
-    Failure::usage(last.unwrap_or_default())
+    Failure::of_input(last.unwrap_or_default())
 }
 
 /// Checks that the model is not asked for a step or a setting that only real servers have.

@@ -140,7 +140,6 @@ fn print_audit(
             "--fail-on is for sweeps: an audit judges only the servers",
         ));
     }
-    // This refuses `--exit-zero-on-findings=known`, which needs `--since`.
     arguments.since.load(&report.server)?;
     warn_if_other_model("the result", &report.model);
     let folder = arguments.keep.as_deref();

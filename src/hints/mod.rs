@@ -14,10 +14,10 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 use crate::arguments::setting_hints::correct_typo;
 use line::RejectedLine;
-pub use logs::{LogAnswer, for_log};
+pub use logs::for_log;
 
 /// Returns the answer if the word that clap has rejected names a log.
-pub fn for_rejected_log(error: &clap::Error) -> Option<LogAnswer> {
+pub fn for_rejected_log(error: &clap::Error) -> Option<String> {
     let subcommand = error.get(ContextKind::InvalidSubcommand);
     let word = line::unknown_argument(error).or_else(|| subcommand.map(ToString::to_string))?;
     for_log(word.as_ref())

@@ -475,10 +475,11 @@ fn the_action_passes_the_known_failures_of_a_test() {
         ("program", "true"),
         ("accept", "crash\nplanned:bounce"),
         ("since", "a $b.json"),
-        ("exit-zero-on-findings", "known"),
+        ("exit-zero-on-findings", "all"),
     ];
     let (_, printed) = act(&lab, &inputs);
-    let expected = "<--accept=crash><--accept=planned:bounce><--since=a $b.json><--exit-zero-on-findings=known>";
+    let expected =
+        "<--accept=crash><--accept=planned:bounce><--since=a $b.json><--exit-zero-on-findings=all>";
     assert!(printed.contains(expected), "{printed}");
 }
 

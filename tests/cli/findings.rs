@@ -241,7 +241,7 @@ fn a_known_cause_with_a_new_owner_is_a_new_finding() {
     );
     lab.write("last.json", &sweep(&brief, &["--json"]).stdout);
 
-    let gate = ["--since", "last.json", "--exit-zero-on-findings=known"];
+    let gate = ["--since", "last.json"];
     assert_eq!(sweep(&brief, &gate).code, 0);
     let ended = sweep(&stuck, &gate);
     assert_eq!(ended.code, 1, "{}", ended.stdout);

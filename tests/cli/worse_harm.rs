@@ -192,7 +192,7 @@ fn a_sweep_fails_if_a_known_finding_has_become_more_frequent() {
     text(&lab, &format!("{sweep} --json -o sweep.json"), 1);
     replace(&lab, "failback.yaml", "35ms", "100ms");
 
-    let since = format!("{sweep} --since sweep.json --exit-zero-on-findings=known");
+    let since = format!("{sweep} --since sweep.json");
     let printed = text(&lab, &since, 1);
     assert!(printed.contains("up from"), "{printed}");
 }

@@ -100,12 +100,30 @@ fn commands_flags_and_values_remain() {
     for (command, flags) in offered(&release).commands {
         let help = release.run(&format!("{command} --help"));
         if help.code == 0 {
-            breaks.extend(lost_flags(&command, &flags, &parse_flags(&help.stdout)));
+            let mut listed = parse_flags(&help.stdout);
+            // The help omits a global option that does not affect the command.
+            for (flag, values) in &flags {
+                if !listed.contains_key(flag) && accepts(&release, &command, flag, values) {
+                    listed.insert(flag.clone(), values.clone());
+                }
+            }
+            breaks.extend(lost_flags(&command, &flags, &listed));
         } else {
             breaks.push(Break::of(&command, format!("{command} is gone")));
         }
     }
     assert_announced(&release, breaks);
+}
+
+/// Returns whether `command` parses `flag` with each of its `values`.
+fn accepts(release: &Release, command: &str, flag: &str, values: &BTreeSet<String>) -> bool {
+    let parses = |word: &str| release.run(&format!("{command} {word} --help")).code == 0;
+    if values.is_empty() {
+        return flag != POSITIONAL && parses(flag);
+    }
+    values
+        .iter()
+        .all(|value| parses(&format!("{flag}={value}")))
 }
 
 /// Returns the flags and values of `command` that `new` lacks.

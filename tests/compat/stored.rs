@@ -124,8 +124,7 @@ fn results_become_pages_that_name_their_model_version() {
 #[test]
 fn a_finding_of_an_earlier_release_is_known_and_another_is_new() {
     for release in Release::all() {
-        let sweep =
-            format!("sweep {SMALL} --seeds 0..8 -j 1 --no-advice --exit-zero-on-findings=known");
+        let sweep = format!("sweep {SMALL} --seeds 0..8 -j 1 --no-advice");
         for earlier in ["sweep.json", "run.json", "sweep-state.json"] {
             let line = format!("{sweep} --since {earlier}");
             let stdout = release.expect(&line, &[0]).stdout;
@@ -319,7 +318,7 @@ fn a_drill_is_no_worse_than_the_baseline_that_a_release_stored() {
     let drill = "drill sentinel.conf --drill split-brain --clients 1 --seeds 1 -j 1 --no-advice";
     for release in Release::with("drill-baseline.json") {
         release.expect(drill, &[1]);
-        let since = "--since drill-baseline.json --exit-zero-on-findings=known";
+        let since = "--since drill-baseline.json";
         release.expect(&format!("{drill} {since}"), &[0]);
     }
 }

@@ -245,7 +245,7 @@ class Rehearsal:
         has_baseline = rng.random() < 0.4
         if has_baseline:
             self.record_baseline(rng, drills, limits)
-            tolerance = rng.choice(["--exit-zero-on-findings=known", "--exit-zero-on-findings"])
+            tolerance = rng.choice(["--exit-zero-on-findings=all", "--exit-zero-on-findings"])
             options += ["--since", BASELINE, tolerance]
         elif subject.own_limit:
             options.append(subject.own_limit)

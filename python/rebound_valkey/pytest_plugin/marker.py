@@ -11,7 +11,7 @@ import pytest
 MODES = ("dns", "standalone", "sentinel", "cluster")
 
 # The keywords that are options of `rebound test`, which checks their values.
-OPTIONS = ("seed", "platform", "fail_on", "max_outage", "max_lost_writes", "max_failed_calls")
+OPTIONS = ("seed", "platform", "max_outage", "max_lost_writes", "max_failed_calls")
 KEYWORDS = ("mode", *OPTIONS, "timeout")
 
 HELP = f"rebound({', '.join(KEYWORDS)}): run the test in its own simulated Valkey deployment"

@@ -56,7 +56,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 fn read(path: &Path, reading: &HistoryParseOptions) -> Result<History, Failure> {
     let text = files::read_text(path)?;
     History::read(&text, reading)
-        .map_err(|error| Failure::usage(format!("{}: {error}", path.display())))
+        .map_err(|error| Failure::of_input(format!("{}: {error}", path.display())))
 }
 
 fn exit(report: &HistoriesReport) -> Exit {

@@ -122,7 +122,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             &mut ci_report,
             out,
         );
-        let Some(Failure { exit, message }) = program_failure else {
+        let Some(Failure { exit, message, .. }) = program_failure else {
             return judged;
         };
         Err(match judged {

@@ -132,13 +132,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             &options.deployment.label(),
         )?;
         if arguments.on_request.is_on_request {
-            return on_request::run(
-                &arguments.on_request,
-                &command,
-                &options,
-                &mut ci_report,
-                out,
-            );
+            return on_request::run(&command, &options, &mut ci_report, out);
         }
 
         known.has_own_size = arguments.max_time.is_some() || arguments.extra_runs.is_some();

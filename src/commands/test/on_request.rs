@@ -2,11 +2,10 @@
 
 use clap::Args;
 use rebound_batch::program_test::{OnRequestReport, TestOptions, test_on_request};
-use rebound_sim::results::{Owner, Verdict};
+use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 
 use super::runner::WrappedCommand;
-use crate::arguments::one_of;
 use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, ReportView, print_multiline};
@@ -19,17 +18,9 @@ pub struct OnRequestArguments {
     /// Run the command once, with only the failovers that it asks for at REBOUND_CONTROL
     #[arg(long = "on-request", conflicts_with_all = ["failover", "max_time", "duration", "resume", "shard", "programs", "accept", "since", "exit_zero_on_findings"])]
     pub is_on_request: bool,
-    /// With --transparent, do not pass a named test that asks for no failover. The JUnit engine
-    /// passes this
-    #[arg(long, hide = true, requires = "is_on_request")]
-    require_data: bool,
-    /// Has no effect, because a client's mistake always fails its test
-    #[arg(long, hide = true, value_name = "OWNER", value_parser = one_of([Owner::Client], |owner| owner.name().into()), requires = "is_on_request")]
-    fail_on: Option<Owner>,
 }
 
 pub fn run(
-    arguments: &OnRequestArguments,
     command: &WrappedCommand,
     options: &TestOptions,
     ci_report: &mut CiReport,
@@ -45,8 +36,7 @@ pub fn run(
     let mut own_exit = None;
     if command.relay.is_transparent {
         out.use_standard_error();
-        let expects_failover = arguments.require_data && report.has_named_test;
-        if report.is_ordinary_run && !expects_failover {
+        if report.is_ordinary_run {
             own_exit = command.relay.exit();
         }
     }

@@ -24,17 +24,10 @@ const MAX_BYTES: u64 = 8 << 20;
 /// The number of lines in which a log is expected to show a timestamp.
 const OPENING_LINES: usize = 20;
 
-/// The likely causes of the errors in an input that is a log.
-pub struct LogAnswer {
-    /// The input's name, as error messages write it.
-    pub name: String,
-    pub text: String,
-}
-
 /// Returns the answer if `input` looks like a log.
 ///
 /// Call this only after the input was refused: pasted replies can resemble a log.
-pub fn for_log(input: &Path) -> Option<LogAnswer> {
+pub fn for_log(input: &Path) -> Option<String> {
     let is_piped = input == Path::new(stdin::ARGUMENT);
     let (text, size) = if is_piped {
         read_end(Cursor::new(stdin::bytes_if_read()?))?
@@ -75,10 +68,7 @@ pub fn for_log(input: &Path) -> Option<LogAnswer> {
     let first_line = text.lines().next().unwrap_or_default();
     let is_pasted_error = !found.is_empty() && search::reports_failure(&words::split(first_line));
     let is_log = is_named_log || has_timestamps || matches.has_message || is_pasted_error;
-    is_log.then(|| LogAnswer {
-        text: describe(&name, &found, size),
-        name,
-    })
+    is_log.then(|| describe(&name, &found, size))
 }
 
 /// Returns whether the file has a name such as `app.log`, `app.log.1` or `logs.json`.

@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::program::Lab;
 
 const DRILL: &str = "rebound drill valkey.conf sentinel.conf --clients 1 --seeds 1 -j 1";
-const KNOWN: &str = "--no-advice --since old.json --exit-zero-on-findings=known";
+const KNOWN: &str = "--no-advice --since old.json";
 const FENCED: &str = "port 6379\nappendonly yes\nmin-replicas-to-write 1\nmin-replicas-max-lag 2\n";
 
 fn lab(server: &str) -> Lab {

@@ -7,7 +7,7 @@ use super::cluster_nodes;
 use crate::program::Lab;
 
 const ONE_RUN: &str = "--seeds 1 --clients 1 --no-advice";
-const KNOWN: &str = "--since old.json --exit-zero-on-findings=known";
+const KNOWN: &str = "--since old.json";
 const FENCED: &str = "appendonly yes\nmin-replicas-to-write 1\nmin-replicas-max-lag 3\n";
 /// A lost packet prolongs the hand-over, in which both servers of 8.0.0-rc1 redirect.
 const LOSSY_HAND_OVER: &str =

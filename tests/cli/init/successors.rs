@@ -137,7 +137,7 @@ fn a_harm_without_a_fault_passes_only_a_baseline_that_has_it() {
     }
 
     for (baseline, expected) in [("healthy.json", 1), ("broken.json", 0)] {
-        let options = format!("haproxy.cfg --since {baseline} --exit-zero-on-findings=known");
+        let options = format!("haproxy.cfg --since {baseline}");
         assert_eq!(drill(&lab, &format!("{inputs} {options}")).0, expected);
     }
 }

@@ -153,7 +153,7 @@ fn a_known_exit_hides_neither_another_error_nor_its_outage() {
     lab.write("handler.py", "raise SystemExit('money is missing')");
     assert_test(
         &lab,
-        "--failover crash --since old.json --exit-zero-on-findings=known",
+        "--failover crash --since old.json",
         1,
         &["new: program-failed"],
     );

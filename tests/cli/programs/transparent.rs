@@ -58,17 +58,16 @@ fn a_failover_is_judged_and_reported_on_standard_error() {
 #[test]
 fn a_failover_that_never_happened_does_not_pass() {
     let cases = [
-        ("ask FAILOVER crsh", "", 3),
-        ("ask FAILOVER crash AFTER INCR", "", 1),
-        ("ask TEST one; ask FAILED wrong", "", 1),
-        ("ask FAILOVER crash; ask WAIT-RECOVERED", "", 3),
-        ("ask TEST one", "--require-data", 3),
+        ("ask FAILOVER crsh", 3),
+        ("ask FAILOVER crash AFTER INCR", 1),
+        ("ask TEST one; ask FAILED wrong", 1),
+        ("ask FAILOVER crash; ask WAIT-RECOVERED", 3),
         // These never meant to ask for one.
-        ("ask TEST one", "", 0),
-        ("true", "--require-data", 0),
+        ("ask TEST one", 0),
+        ("true", 0),
     ];
-    for (script, options, code) in each_in_ci(4, cases) {
-        let ended = run(&lab_with(script), options);
+    for (script, code) in each_in_ci(4, cases) {
+        let ended = run(&lab_with(script), "");
         assert_eq!(ended.code, code, "{script}: {}", ended.stderr);
         assert_eq!(ended.stderr.is_empty(), code == 0, "{script}");
     }

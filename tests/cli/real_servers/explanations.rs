@@ -195,7 +195,7 @@ fn a_crash_at_another_site_is_another_finding() {
     );
     workspace.write("first.json", &first.to_string());
     workspace.text(&format!("{check} --keep"), &server);
-    let since = format!("{sweep} --since first.json --exit-zero-on-findings=known");
+    let since = format!("{sweep} --since first.json");
     for (command, is_same) in [("DEBUG ASSERT", true), ("DEBUG SEGFAULT", false)] {
         crash_with(command);
         // The runs end before they can be judged, so even the known crash leaves a doubt.

@@ -76,9 +76,6 @@ pub struct OnRequestReport {
     /// True if the command asked for no failover, and its exit code tells the whole result.
     #[serde(skip)]
     pub is_ordinary_run: bool,
-    /// True if the command sent `TEST`.
-    #[serde(skip)]
-    pub has_named_test: bool,
     pub scenario: Value,
     /// The file in which `replay` expects the scenario.
     pub file: String,
@@ -286,7 +283,6 @@ fn judge_run(case: &RunSpec, limits: HarmLimits) -> Result<OnRequestReport, Erro
         attachments: log.attachments.clone(),
         explanation: String::new(),
         is_ordinary_run,
-        has_named_test: log.tests.iter().any(|test| test.name.is_some()),
         warnings: failovers.iter().filter_map(warning_about).collect(),
         failovers,
         remarks,

@@ -23,12 +23,16 @@ pub use locks::{FileLock, lock_as_only_writer, lock_for_update};
 
 /// A file that cannot be read or written. The message names the file.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct FileError(String);
+pub enum FileError {
+    #[error("{0}")]
+    Read(String),
+    #[error("{0}")]
+    Write(String),
+}
 
 impl FileError {
     fn cannot_write(path: &Path, why: impl fmt::Display) -> FileError {
-        FileError(format!("cannot write {}: {why}", path.display()))
+        FileError::Write(format!("cannot write {}: {why}", path.display()))
     }
 
     /// Returns the error for a failure to create or replace `path`.
@@ -48,7 +52,7 @@ impl FileError {
     }
 
     fn cannot_read(path: &Path, why: impl fmt::Display) -> FileError {
-        FileError(format!("cannot read {}: {why}", path.display()))
+        FileError::Read(format!("cannot read {}: {why}", path.display()))
     }
 }
 
@@ -84,7 +88,8 @@ pub fn reject_special(path: &Path) -> Result<(), FileError> {
 /// # Errors
 /// If the folder cannot be read.
 pub fn list(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBuf>, FileError> {
-    let failed = |error| FileError(format!("cannot read folder {}: {error}", folder.display()));
+    let failed =
+        |error| FileError::Read(format!("cannot read folder {}: {error}", folder.display()));
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
@@ -160,11 +165,12 @@ pub fn probe(path: &Path) -> Result<(), FileError> {
 /// # Errors
 /// If it cannot be created or written to.
 pub fn prepare_folder(folder: &Path) -> Result<(), FileError> {
-    std::fs::create_dir_all(folder)
-        .map_err(|error| FileError(format!("cannot create {}: {error}", folder.display())))?;
+    std::fs::create_dir_all(folder).map_err(|error| {
+        FileError::Write(format!("cannot create {}: {error}", folder.display()))
+    })?;
     replacement::probe_folder(folder).map_err(|error| {
         let why = std::io::Error::from(error.kind());
-        FileError(format!("cannot write in {}: {why}", folder.display()))
+        FileError::Write(format!("cannot write in {}: {why}", folder.display()))
     })
 }
 
@@ -195,7 +201,7 @@ fn read_to_end(mut input: impl Read, name: &Path) -> Result<Vec<u8>, FileError> 
 
 fn decode_file<'a>(bytes: &'a [u8], name: &Path) -> Result<Cow<'a, str>, FileError> {
     let text = decode(bytes).strict();
-    text.map_err(|why| FileError(format!("{} {why}", name.display())))
+    text.map_err(|why| FileError::Read(format!("{} {why}", name.display())))
 }
 
 /// Reads the text of a file.
@@ -284,7 +290,7 @@ pub(crate) fn parse_json<T: DeserializeOwned>(
         let line = error.line();
         let column = error.column();
         let why = reword_serde_error(&error.to_string());
-        FileError(format!(
+        FileError::Read(format!(
             "{} is not {what}: {why} (line {line}, column {column})",
             path.display()
         ))

@@ -31,9 +31,6 @@ public @interface ReboundTest {
     /** The seed of the run. */
     long seed() default 1;
 
-    /** Has no effect, because a client that is stuck or otherwise at fault always fails. */
-    String failOn() default "";
-
     /** The longest acceptable outage, such as {@code "10s"}. By default there is no limit. */
     String maxOutage() default "";
 

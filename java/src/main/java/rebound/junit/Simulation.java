@@ -118,7 +118,6 @@ final class Simulation {
                 "test",
                 "--on-request",
                 "--transparent",
-                "--require-data",
                 "--color=never",
                 "--seed=" + settings.seed(),
                 "--keep=" + folder,
@@ -166,7 +165,9 @@ final class Simulation {
         if (outcome.skipReason() != null) {
             return TestExecutionResult.aborted(new TestAbortedException(outcome.skipReason()));
         }
-        if (process.exitCode() != 0) {
+        // With --transparent, a run without a failover has the exit code of the JVM.
+        boolean hasRequestedFailover = outcome.latestFailover().length > 0;
+        if (process.exitCode() != 0 || !hasRequestedFailover) {
             var verdict = new AssertionError("The assertions held, but the run did not pass.\n\n"
                     + diagnosis);
             verdict.setStackTrace(outcome.latestFailover());

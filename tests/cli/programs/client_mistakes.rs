@@ -59,12 +59,6 @@ fn a_stuck_client_does_not_pass() {
 }
 
 #[test]
-fn the_options_that_ask_for_the_default_are_accepted() {
-    let options = "--fail-on client --require-data";
-    assert_prints(options, "hangs", 1, &["stuck-client"]);
-}
-
-#[test]
 #[ignore = "large: a workflow of six commands, each of which runs a Python client through a failover"]
 fn the_replay_the_scenario_and_a_kept_seed_have_the_same_result() {
     let lab = lab();
@@ -101,17 +95,4 @@ fn the_replay_the_scenario_and_a_kept_seed_have_the_same_result() {
 
     let again = &checked.stdout[checked.stdout.find("rebound test ").unwrap()..];
     assert_eq!(lab.shell(again.lines().next().unwrap()).code, 1, "{again}");
-}
-
-#[test]
-fn only_the_client_can_be_named_and_only_on_request() {
-    for (options, advice) in [
-        ("--on-request --fail-on servers", "client"),
-        ("--fail-on client", "--on-request"),
-    ] {
-        assert_in_order(
-            &output(&lab(), &format!("test {options} -- true"), 2),
-            &[advice],
-        );
-    }
 }
