@@ -58,7 +58,7 @@ class Baselines(Gate):
         self.write_baselines()
         jobs = ["--jobs", self.random.choice("12")]
         owners = self.random.choice([[], ["--fail-on", "servers,client,scenario"]])
-        tolerance = self.random.choice(["--exit-zero-on-findings"])
+        tolerance = self.random.choice(["--exit-zero-on-findings", "--exit-zero-on-findings=all"])
         arguments = {
             "run": ["run", str(self.run.path), "--seed", str(self.run.seed), "--no-advice"],
             "sweep": [*self.sweep, *jobs],
