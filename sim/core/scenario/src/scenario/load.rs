@@ -201,10 +201,11 @@ fn parse_bytes(
         path: spelling.written_path(&error.path),
         ..error
     }));
+    let mask = spelling.secrets.error_mask();
     let locate = |error: FieldError| {
         let (key, value) = tree.offsets(&error.path);
         let offset = if error.concerns_key { key } else { value };
-        error_at(offset, error.path, error.message)
+        error_at(offset, mask(&error.path), mask(&error.message))
     };
     let mut errors: Vec<ScenarioError> = errors.into_iter().map(locate).collect();
     errors.compact_sort_by_key(|error| error.position);

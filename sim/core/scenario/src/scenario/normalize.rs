@@ -12,7 +12,7 @@ use super::account_secrets::{AccountSecret, conceal_client_password};
 use super::error::FieldError;
 use super::json_path::{join, strip_key};
 use super::nulls::remove_empty_switches;
-use super::passwords::mask_passwords;
+use super::passwords::RemovedSecrets;
 use super::shards::{self, NodeSourceIndices};
 use rebound_server::sentinel::Release;
 use rebound_server::text::quoted;
@@ -47,6 +47,7 @@ pub(super) struct NormalizationResult {
     /// The errors, at written paths.
     pub errors: Vec<FieldError>,
     pub removed_password: bool,
+    pub secrets: RemovedSecrets,
     /// `true` if an earlier release has written the scenario, so that its defaults apply.
     pub has_former_defaults: bool,
     pub client_secret: Option<AccountSecret>,
@@ -76,7 +77,8 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
         );
     }
 
-    state.removed_password = mask_passwords(document);
+    state.secrets = RemovedSecrets::take_from(document);
+    state.removed_password = state.secrets.has_changed;
     state.client_secret = conceal_client_password(document);
     let Some(root) = document.as_object_mut() else {
         return state;
