@@ -50,3 +50,73 @@ fn a_stopped_command_writes_to_a_free_path() {
 
     assert!(lab.read("r.txt").contains("flagged"));
 }
+
+/// A run in which clients bounce, and which has lost packets and remedies to try.
+const BOUNCING: &str = "\
+name: failover
+version: 8.0.0-rc1
+nodes: [{name: old}, {name: new, replica_of: old}]
+network: {latency: 1ms, loss: 2%}
+clients: [{name: web, count: 50, library: valkey-go-redirect}]
+timeline:
+  - {at: 1s, do: {command: {node: old, run: [FAILOVER TIMEOUT 10000]}}}
+  - {when: {node: old, failover_state: failover-in-progress}, do: {clog: {from: old, to: new, lasts: 100ms}}}
+phases: {load_until: 60s}
+expect: [{findings: [bounce], verdict: flagged}]
+";
+
+/// Runs `command` until it has worker threads besides that of its signals, and sends it both signals
+/// of `timeout -s INT`.
+#[cfg(target_os = "linux")]
+fn interrupt_when_busy(lab: &Lab, command: &str) -> crate::program::Ended {
+    lab.shell(&format!(
+        "rebound {command} -j 1 & \
+         until [ $(ls /proc/$!/task | wc -l) -ge 3 ] || ! kill -0 $!; do sleep 0.01; done; \
+         sleep 0.05; kill -INT $!; sleep 0.01; kill -INT $!; wait $!"
+    ))
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn every_command_with_many_runs_prints_its_results_so_far() {
+    let lab = lab();
+    lab.write("f.yaml", BOUNCING);
+    let cases = [
+        ("bisect f.yaml", 1, "bounce"),
+        (
+            "check f.yaml --seeds-per-scenario 1000000",
+            3,
+            "runs flagged",
+        ),
+        ("cause f.yaml", 3, "root cause of bounce"),
+        ("mutate f.yaml --seeds 0..1", 3, "0 detected"),
+        (
+            "compare s.yaml --vary repl-timeout=30s,60s --seeds 400000",
+            3,
+            "repl-timeout",
+        ),
+    ];
+
+    for (command, code, result) in crate::sampling::each_in_ci(3, cases) {
+        let ended = interrupt_when_busy(&lab, command);
+
+        let text = ended.stdout.to_lowercase();
+        assert_eq!(ended.code, code, "{command}: {}{text}", ended.stderr);
+        assert!(
+            text.contains(result) && text.contains("stopped"),
+            "{command}: {text}"
+        );
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_stopped_check_keeps_no_seed() {
+    let lab = lab();
+    lab.write("f.yaml", BOUNCING);
+
+    let seeds: String = (1..40).map(|seed| format!(" --seed {seed}")).collect();
+    let ended = interrupt_when_busy(&lab, &format!("check f.yaml --keep{seeds}"));
+    assert_eq!(ended.code, 3, "{}", ended.stderr);
+    assert!(!lab.path("scenarios/regressions.json").exists());
+}

@@ -43,6 +43,7 @@ mod mistakes;
 mod mutants;
 mod names;
 mod omitted_fields;
+mod output_paths;
 mod outputs;
 mod overwriting;
 mod presets;
@@ -60,6 +61,7 @@ mod rows;
 mod samples;
 #[path = "../sampling/mod.rs"]
 mod sampling;
+mod scenario_secrets;
 mod serve;
 mod shards;
 mod shrinking;

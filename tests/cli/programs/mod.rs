@@ -24,6 +24,7 @@ mod jvm;
 mod known_failures;
 mod leaks;
 mod loops;
+mod machine_trouble;
 pub mod managed;
 mod near_misses;
 pub mod network;

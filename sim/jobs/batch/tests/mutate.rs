@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use rebound_batch::mutate::{MutantOutcome, ScenarioMutationResults};
-use rebound_batch::{Error, MutateOptions, MutateProgress, ProgressListener, Seeds, mutate};
+use rebound_batch::{MutateOptions, MutateProgress, ProgressListener, Seeds, mutate};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::valkey::InjectedDefect;
 

@@ -21,7 +21,7 @@ pub use rebound_server::valkey::ServerBuild;
 use std::any::Any;
 use std::sync::Arc;
 
-use derive_more::{Display, From};
+use derive_more::From;
 use rebound_server::valkey::{Behaviour, OpaqueServerBinaries, binaries_missing};
 
 use rebound_engine::{Duration, RandomChooser, Time};

@@ -135,7 +135,7 @@ impl ScenarioRunner {
             self.plan = Arc::clone(&plan);
             self.rebuild();
             let recorded = programs.launcher.record(&plan, self.state.version, choices);
-            self.plan = Arc::new(recorded.map_err(ServerError::new)?);
+            self.plan = Arc::new(recorded?);
             self.rebuild();
         }
 

@@ -344,7 +344,12 @@ fn is_unusual_word(password: &str) -> bool {
 fn matcher_of<'a>(secrets: impl Iterator<Item = &'a String>) -> SecretMatcher {
     let mut matcher = SecretMatcher::default();
     for secret in secrets {
-        matcher.add("***", secret.as_bytes(), SecretReach::of_guess(secret));
+        // A fragment, such as the start of `sentinel-secret`, is often a word of the message.
+        let reach = match SecretReach::of_guess(secret) {
+            SecretReach::Anywhere | SecretReach::WholeWord => SecretReach::WholeWord,
+            SecretReach::PasswordPosition => SecretReach::PasswordPosition,
+        };
+        matcher.add("***", secret.as_bytes(), reach);
     }
     matcher
 }

@@ -20,7 +20,6 @@ use rebound_sim::scenario::{DiskFault, Plan, truncate};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::text::mask_secrets;
 use rebound_sim::valkey::{Config, NodeId, Persistence};
-use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use self::scripted::ScriptedIdentity;
