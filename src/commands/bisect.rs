@@ -67,8 +67,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         Some(seed) => Some(Seeds(seed..seed + 1)),
         None => arguments.seeds.clone().map(|range| range.seeds),
     };
-    let is_default = given.is_none();
-    let mut options = BisectOptions {
+    let options = BisectOptions {
+        narrows_seeds: given.is_none(),
         seeds: given.unwrap_or_else(|| BisectOptions::default_seeds(&plan, behaviour)),
         plan,
         version: behaviour,
@@ -77,12 +77,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         interruption: interrupts::graceful_interruption()?,
     };
 
-    let report = out.with_spinner(&title, || {
-        if is_default {
-            options.narrow_seeds()?;
-        }
-        rebound_batch::bisect(&options)
-    })?;
+    let report = out.with_spinner(&title, || rebound_batch::bisect(&options))?;
     out.report(&report, |out| {
         let text = text(out, &report, &options, &suggest);
         if report.stopped { text + STOPPED } else { text }
@@ -98,8 +93,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
 /// Returns the text of the report. `suggest` is the command that looks for an operator's remedies.
 fn text(out: &Output, report: &BisectReport, options: &BisectOptions, suggest: &str) -> String {
-    let first_seed = options.seeds.0.start;
-    let seeds = Seeds(first_seed..first_seed + report.seeds);
+    let seeds = &report.seed_range;
     let under = format!("{} under {}", report.scenario, report.under.version);
     let Some(same) = &report.same else {
         let mut text = format!("{under}, seeds {seeds}: nothing found\n");

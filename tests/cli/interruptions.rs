@@ -51,12 +51,12 @@ fn a_stopped_command_writes_to_a_free_path() {
     assert!(lab.read("r.txt").contains("flagged"));
 }
 
-/// A run in which clients bounce, and which has lost packets and remedies to try.
+/// A run in which clients bounce, and which has random choices and remedies to try.
 const BOUNCING: &str = "\
 name: failover
 version: 8.0.0-rc1
 nodes: [{name: old}, {name: new, replica_of: old}]
-network: {latency: 1ms, loss: 2%}
+network: {latency: 1ms}
 clients: [{name: web, count: 50, library: valkey-go-redirect}]
 timeline:
   - {at: 1s, do: {command: {node: old, run: [FAILOVER TIMEOUT 10000]}}}

@@ -36,6 +36,9 @@ pub struct BisectOptions {
     pub version: &'static Behaviour,
     /// The seeds, the same for every behaviour.
     pub seeds: Seeds,
+    /// True to use only the first block of `seeds` that has a finding, if one has. A bisection tries
+    /// dozens of behaviours, which cannot each run a whole sample.
+    pub narrows_seeds: bool,
     /// The check whose finding to bisect. The default is the worst finding of the first flagged
     /// run.
     pub check: Option<CheckId>,
@@ -46,30 +49,9 @@ pub struct BisectOptions {
 }
 
 impl BisectOptions {
-    /// Returns the default sample, in which [`narrow_seeds`](Self::narrow_seeds) looks for a finding.
+    /// Returns the default sample, in which a bisection looks for a finding.
     pub fn default_seeds(plan: &Arc<Plan>, version: &'static Behaviour) -> Seeds {
         SampleBudget::new(1, BLOCK_SEEDS).seeds([(plan, version)])
-    }
-
-    /// Keeps only the first block of seeds that has a finding, if one has. A bisection tries dozens
-    /// of behaviours, which cannot each run a whole sample.
-    ///
-    /// # Errors
-    /// If the model panics.
-    pub fn narrow_seeds(&mut self) -> Result<(), Error> {
-        let pool = Pool::new(self.threads, ResultOrder::OfJobs);
-        for first in self.seeds.0.clone().step_by(BLOCK_SEEDS as usize) {
-            let block = BisectOptions {
-                seeds: Seeds(first..self.seeds.0.end.min(first + BLOCK_SEEDS)),
-                ..self.clone()
-            };
-            let (finding, _) = find_first(&block, &pool)?;
-            if finding.is_some() || self.interruption.is_requested() {
-                *self = block;
-                break;
-            }
-        }
-        Ok(())
     }
 }
 
@@ -86,6 +68,9 @@ pub struct BisectReport {
     pub under: VersionFindingRate,
     /// The number of seeds run under each behaviour.
     pub seeds: u64,
+    /// Those seeds.
+    #[serde(skip)]
+    pub seed_range: Seeds,
     /// The finding's signature. Missing if no run has a finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub same: Option<FindingSignature>,
@@ -282,10 +267,9 @@ pub struct BisectedRuleEffect {
 /// If the model panics.
 pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let (finding, start) = find_first(options, &pool)?;
-    let first_seed = options.seeds.0.start;
+    let (seeds, finding, start) = run_start(options, &pool)?;
     let options = &BisectOptions {
-        seeds: Seeds(first_seed..first_seed + start.len() as u64),
+        seeds,
         ..options.clone()
     };
 
@@ -300,6 +284,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         scenario: options.plan.name.clone(),
         under: under.rate(),
         seeds: options.seeds.count(),
+        seed_range: options.seeds.clone(),
         same: finding.as_ref().map(|finding| finding.signature.clone()),
         versions: Vec::new(),
         turns: Vec::new(),
@@ -335,9 +320,43 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     Ok(report)
 }
 
-/// Runs the starting behaviour, and returns the finding of its first run that has one.
+/// Runs the starting behaviour. Returns the seeds to bisect, their first finding, and their runs.
+fn run_start(
+    options: &BisectOptions,
+    pool: &Pool,
+) -> Result<(Seeds, Option<FindingIdentity>, Vec<BisectedRun>), Error> {
+    let all = &options.seeds.0;
+    let block_size = if options.narrows_seeds {
+        BLOCK_SEEDS
+    } else {
+        options.seeds.count()
+    };
+    let seeds_from = |first: u64, runs: &[BisectedRun]| Seeds(first..first + runs.len() as u64);
+
+    let mut without_finding = Vec::new();
+    for first in all.clone().step_by(block_size.max(1) as usize) {
+        let block = Seeds(first..all.end.min(first.saturating_add(block_size)));
+        let (finding, runs) = find_first(options, block, pool)?;
+        if finding.is_some() {
+            return Ok((seeds_from(first, &runs), finding, runs));
+        }
+
+        without_finding.extend(runs);
+        if options.interruption.is_requested() {
+            break;
+        }
+    }
+    Ok((
+        seeds_from(all.start, &without_finding),
+        None,
+        without_finding,
+    ))
+}
+
+/// Runs `seeds` under the starting behaviour, and returns the finding of the first run that has one.
 fn find_first(
     options: &BisectOptions,
+    seeds: Seeds,
     pool: &Pool,
 ) -> Result<(Option<FindingIdentity>, Vec<BisectedRun>), Error> {
     let runner = || ScenarioRunner::new(Arc::clone(&options.plan), options.version);
@@ -358,7 +377,7 @@ fn find_first(
         }
         break_if(options.interruption.is_requested() && !runs.is_empty())
     };
-    pool.run(options.seeds.0.clone(), runner, work, collect)?;
+    pool.run(seeds.0, runner, work, collect)?;
     Ok((identity, runs))
 }
 
