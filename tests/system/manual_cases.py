@@ -10,6 +10,7 @@ import subprocess
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Literal
 
@@ -17,10 +18,11 @@ from manual_clients import HandOverRelay
 from manual_deployment import NAME, Deployment, info, require, restart, start
 from manual_fitness import Rule
 from manual_page import ROOT, Procedures
-from manual_reader import Reader, StopError, backup_of, has_version
+from manual_reader import SINCE_9_1, Reader, StopError, backup_of, has_version
 from plain_servers import HOST, PlainProcess, wait_until
 
 PASSWORD = "secret"
+FINAL_BACKUP = "Take a final backup"
 PREPARE = "Prepare a planned failover"
 RESTORE = "Restore a backup"
 
@@ -147,6 +149,41 @@ def only_the_disk_has_the_keys(trial: Trial) -> None:
     deployment.add_replica(server.port)
 
 
+def start_expiring(primary: PlainProcess) -> None:
+    """Lets five keys expire in each second of the next two minutes, and as many fields of a hash."""
+    has_field_expiry = has_version(primary, r"9\.|\d\d")
+    for milliseconds in range(200, 120_001, 200):
+        primary.ask(f"SET session:{milliseconds} 1 PX {milliseconds}")
+        if has_field_expiry:
+            primary.ask(f"HSETEX sessions PX {milliseconds} FIELDS 1 {milliseconds} 1")
+
+
+@case(FINAL_BACKUP)
+def keys_expire_while_a_client_reads(trial: Trial) -> None:
+    primary, replica = trial.deployment.start_sentinels(2)
+    start_expiring(primary)
+    trial.deployment.writer.start()
+    reader = trial.reader(primary, replica)
+    reader.accidents["Save the data"] = lambda: primary.ask("EXISTS session:200")
+    reader.follow(trial.title)
+
+    require(info(primary, "expired_keys") != "0", "no key has expired")
+    trial.deployment.require_all_writes(trial.deployment.load_snapshot(backup_of(primary) / "latest.rdb"))
+
+
+@case(FINAL_BACKUP)
+def one_write_hides_among_expirations(trial: Trial) -> None:
+    primary, replica = trial.deployment.start_replication(2)
+    start_expiring(primary)
+
+    # The first changes no count of keys, and the second looks like an expiration.
+    for write in ("""EVAL "return redis.call('SET', 'session:120000', 2, 'KEEPTTL')" 0""", "UNLINK session:120000"):
+        reader = trial.reader(primary, replica)
+        reader.accidents["Save the data"] = partial(primary.ask, write)
+        trial.stops(reader, f"{FINAL_BACKUP}, step 5")
+    trial.succeeds(primary, replica)
+
+
 def save_and_erase(trial: Trial, primary: PlainProcess) -> Reader:
     """Erases the data after a backup, and returns a reader who is about to restore that."""
     trial.reader(primary, primary).follow("Save the data")
@@ -203,7 +240,7 @@ def a_client_still_writes(trial: Trial) -> None:
     deployment.writer.start()
     reader = trial.reader(primary, replica)
     reader.accidents["Save the data"] = lambda: deployment.fill(primary)
-    trial.stops(reader, "Take a final backup, step 3")
+    trial.stops(reader, "Take a final backup, step 5")
     trial.succeeds(primary, replica)
 
 
@@ -812,10 +849,11 @@ def empty_primary_has_refilled(trial: Trial) -> None:
 def resync_uses_two_channels(trial: Trial) -> None:
     deployment = trial.deployment
     primary, replica = deployment.start_replication(2)
-    trial.needs_valkey(primary, r"9\.1\.")
+    trial.needs_valkey(primary, SINCE_9_1)
     for server in (primary, replica):
         server.ask("CONFIG SET dual-channel-replication-enabled yes")
-    primary.ask("CONFIG SET rdb-key-save-delay 20000")
+    # The resync must outlast the replica's pause, which would hold the writes until the AOF is on.
+    primary.ask("CONFIG SET rdb-key-save-delay 50000")
     # A new replication ID forces a full resync.
     replica.ask("REPLICAOF NO ONE")
     replica.ask(f"REPLICAOF {HOST} {replica.bus_port}")

@@ -34,6 +34,8 @@ STEP_SECONDS = 0.5
 SAME_TURN = "Its host, before the next server saves"
 # The wait of a step, and its own limit in seconds if it has one.
 WAIT = re.compile(r"Wait (?:up to (\d+) s )?until (.*)")
+# The pattern of `has_version` for the releases that leave a gap in the AOF.
+SINCE_9_1 = r"9\.[1-9]|\d\d"
 # The settings that `CONFIG GET` does not show.
 LISTINGS = {"user": "ACL LIST", "loadmodule": "MODULE LIST"}
 
@@ -57,6 +59,11 @@ def contains(reply: str, text: str) -> bool:
 def count_keys(reply: str) -> int:
     """Adds up the keys in a reply to INFO."""
     return sum(map(int, re.findall(r"^db\d+:keys=(\d+)", reply, re.MULTILINE)))
+
+
+def count_calls(reply: str) -> dict[str, str]:
+    """Returns the calls of each command in a reply to INFO commandstats."""
+    return dict(re.findall(r"(?m)^cmdstat_(.+?):calls=(\d+)", reply))
 
 
 def setting(server: PlainProcess, name: str) -> str:
@@ -89,6 +96,7 @@ class Reader:
     target: PlainProcess
     followed_steps: set[str]
     notes: dict[str, str] = field(default_factory=dict)
+    noted_calls: dict[str, str] = field(default_factory=dict)
     # What happens to the deployment right after the command or the procedure that a key begins.
     accidents: dict[str, Callable[[], object]] = field(default_factory=dict)
     # The file to restore, and the server that serves it.
@@ -210,9 +218,9 @@ class Reader:
         def only_if(condition: object, *processes: PlainProcess) -> list[PlainProcess]:
             return list(processes) if condition else []
 
-        if where == "The replica, on Valkey 9.1 with an AOF":
+        if where == "The replica, on Valkey 9.1 or later with an AOF":
             has_aof = info(target, "aof_enabled") == "1"
-            return only_if(has_aof and has_version(target, r"9\.1\."), target)
+            return only_if(has_aof and has_version(target, SINCE_9_1), target)
         if where.endswith(", in a cluster"):
             return self._select(where.removesuffix(", in a cluster")) if is_cluster else []
         if where.endswith(", outside a cluster"):
@@ -345,7 +353,9 @@ class Reader:
         raise StopError(sentence)
 
     def _judge(self, sentence: str, reply: str) -> None:
-        if sentence.startswith("Note "):
+        if sentence == "Note the `calls` of each command.":
+            self.noted_calls = count_calls(reply)
+        elif sentence.startswith("Note "):
             for name in code_spans(sentence):
                 self.notes[name] = manual_deployment.field(reply, name)
         elif rule := re.fullmatch(r"Stop (if|unless) (.*)", sentence):
@@ -359,7 +369,15 @@ class Reader:
         elif not sentence.startswith("Skip this "):
             raise ValueError(f"unknown result: {sentence}")
 
+    def _has_changed_calls(self, query: str, text: str, reply: str) -> bool:
+        """Returns whether the query shows the text for a command whose calls differ from the noted ones."""
+        changed = {name for name, _ in self.noted_calls.items() ^ count_calls(reply).items()}
+        return any(contains(self._run(self.primary, query.replace("<command>", name)), text) for name in changed)
+
     def _holds(self, condition: str, reply: str) -> bool:
+        if calls := re.fullmatch(r"`(.+)` has `(.+)` for a command whose `calls` have changed\.", condition):
+            return self._has_changed_calls(calls[1], calls[2], reply)
+
         spans = [self._fill_in(self.primary, span) for span in code_spans(condition)]
         phrase = re.sub(r"`[^`]+`((, | and | or )`[^`]+`)*", "…", condition)
 
