@@ -3,8 +3,9 @@
 
 In most cases, each node and one Sentinel restart beside each step that changes something. Within a
 hand-over, the old primary does. The others replace whole pods, or begin with a node that is down or has no data.
-No write may be lost, the new settings must survive, and a replica must take over when the primary
-is killed at the end. sim/jobs/import/tests/changes/real_servers.rs writes the cases.
+No write may be lost. After a further restart of every process, the changed settings must be the new
+ones, and all others as before. A replica must then take over when the primary is killed.
+sim/jobs/import/tests/changes/real_servers.rs writes the cases.
 """
 
 import argparse
@@ -31,6 +32,10 @@ SERVICE = "mymaster"
 SLOTS = ["0 5460", "5461 10922", "10923 16383"]
 # The longest pause of writes that a runbook states, in milliseconds.
 STATED_PAUSE = 25_000
+# The settings of a node that state its role, which the steps may change.
+ROLE_SETTINGS = {"replicaof", "slaveof"}
+# The settings of a Sentinel that the steps can change.
+SENTINEL_SETTINGS = ["quorum", "down-after-milliseconds", "failover-timeout", "parallel-syncs"]
 
 
 @dataclass
@@ -53,8 +58,12 @@ class RunbookCase:
     trouble: str
     # True if each node shares a pod with a Sentinel, and the pod has no volume before the steps.
     has_sidecars: bool
-    # True if the image adds a module, and the edit gives each node a writable file.
+    # True if each node has a writable file from the start, and its role in an argument.
+    has_files: bool
+    # True if the edit gives each node a writable file.
     saves_roles: bool
+    # True if the image adds a module.
+    has_module: bool
     # True for a control, whose steps are known to be unsafe.
     must_fail: bool
 
@@ -70,8 +79,10 @@ class Container(PlainProcess):
         self.pending: dict[str, str] = {}
         # The arguments that the entry point of its image appends.
         self.image_arguments: list[str] = []
-        # The commands with which it prepares a file for its role. None if it has only arguments.
-        self.start_script: list[str] | None = None
+        # The names of the settings that are in its file, where a rewrite can change them for good.
+        self.file_settings: list[str] = []
+        # The commands with which it prepares that file.
+        self.start_script: list[str] = []
 
     def start(self) -> None:
         """Starts it, and waits until it answers."""
@@ -81,10 +92,11 @@ class Container(PlainProcess):
             command += ["own.conf", "--sentinel"]
         else:
             settings = dict(self.settings)
-            if self.start_script is None:
+            if not self.file_settings:
                 command += PROBE_USER
             else:
-                command.append(self.prepare_role_file(settings.pop("replicaof", None)))
+                lines = [f"{name} {settings.pop(name)}" for name in self.file_settings if name in settings]
+                command.append(self.prepare_file(lines))
             command += ["--bind", HOST, "--port", str(self.port)]
             for name, value in settings.items():
                 command += [f"--{name}", *value.split()]
@@ -93,13 +105,12 @@ class Container(PlainProcess):
         self.process = subprocess.Popen(command, cwd=self.folder, stdout=subprocess.DEVNULL)
         wait_until(lambda: self.ask("PING"))
 
-    def prepare_role_file(self, primary: str | None) -> str:
+    def prepare_file(self, lines: list[str]) -> str:
         """Creates the file if it is missing, runs the printed commands on it, and returns its name."""
         file = self.folder / "own.conf"
         if not file.exists():
-            role = f"replicaof {primary}\n" if primary else ""
-            file.write_text(" ".join(PROBE_USER).removeprefix("--") + f"\n{role}")
-        for command in self.start_script or []:
+            file.write_text("\n".join([" ".join(PROBE_USER).removeprefix("--"), *lines, ""]))
+        for command in self.start_script:
             subprocess.run(["sh", "-ec", command.replace("<file>", file.name)], cwd=self.folder, check=True)
         return file.name
 
@@ -133,6 +144,13 @@ class Container(PlainProcess):
             words = [reply.readline().decode().strip() for _ in range(2 * int(header[1:]))][1::2]
         return dict(zip(words[::2], words[1::2], strict=True))
 
+    def running_settings(self) -> dict[str, str]:
+        """Returns its settings, apart from its role. A Sentinel that monitors nothing has none."""
+        if self.kind == "sentinel":
+            shown = self.fields(f"SENTINEL MASTER {SERVICE}")
+            return {name: shown[name] for name in SENTINEL_SETTINGS if name in shown}
+        return {name: value for name, value in self.fields("CONFIG GET *").items() if name not in ROLE_SETTINGS}
+
 
 class Deployment:
     """The processes of one case, and the platform that restarts them."""
@@ -155,7 +173,9 @@ class Deployment:
 
         for node in self.nodes:
             node.settings["repl-diskless-sync-delay"] = "1"
-        if case.saves_roles:
+            if case.has_files:
+                node.file_settings = ["replica-priority"]
+        if case.has_module:
             module = folder / "module.so"
             subprocess.run(["cc", "-shared", "-fPIC", "-o", module, MODULE], check=True)
             for node in self.nodes:
@@ -165,6 +185,7 @@ class Deployment:
         else:
             self.start_with_sentinels()
         wait_until(self.is_healthy)
+        self.first_settings = {own: own.running_settings() for own in self.nodes + self.sentinels}
 
         if case.has_failed_over:
             wait_until(lambda: self.sentinels[0].ask(f"SENTINEL FAILOVER {SERVICE}"))
@@ -289,6 +310,7 @@ class Deployment:
         self.replacements[process] += 1
         process.settings |= process.pending
         if self.case.saves_roles:
+            process.file_settings = ["replica-priority", "replicaof"]
             process.start_script = re.findall(r"`(sed [^`]+)`", json.dumps(self.case.steps))
         if not self.case.has_sidecars:
             process.restart()
@@ -336,6 +358,28 @@ class Deployment:
             self.case.sentinel_settings.items() <= shown.items() for shown in of_sentinels
         )
 
+    def unintended_settings(self) -> list[str]:
+        """Restarts each process, and returns the settings with which it should not have started."""
+        found = []
+        for process in self.sentinels + self.nodes:
+            process.restart()
+            shown = process.running_settings()
+            changed = self.case.sentinel_settings if process.kind == "sentinel" else self.case.node_settings
+            intended = self.first_settings[process] | changed
+            intended |= {alias: changed[name] for alias, name in former_names(changed).items() if alias in shown}
+            found += [
+                f"{process.folder.name} restarts with {name} {value}, not {shown.get(name)}"
+                for name, value in intended.items()
+                if shown.get(name) != value
+            ]
+            wait_until(self.is_healthy)
+        return found
+
+
+def former_names(settings: dict[str, str]) -> dict[str, str]:
+    """Maps the aliases under which CONFIG GET repeats these settings to their names."""
+    return {name.replace("replica", "slave"): name for name in settings}
+
 
 def follow(case: RunbookCase, deployment: Deployment, folder: Path, cleanup: ExitStack) -> dict[str, Any]:
     """Returns the writer's own counts after the steps."""
@@ -377,6 +421,7 @@ def problems_of(case: RunbookCase, deployment: Deployment, harm: dict[str, Any])
     else:
         holds["the steps end"] = harm["stopped_at"] is None
         holds["the settings last"] = deployment.has_settings()
+        holds |= dict.fromkeys(deployment.unintended_settings(), False)
     if is_undisturbed:
         holds["each process restarts at most once"] = restarts <= 1
         holds["the pause is as stated"] = harm["outage"] <= STATED_PAUSE

@@ -18,20 +18,20 @@ impl Remedy {
     /// Like [`runbook`](Self::runbook), for a deployment whose own configuration is known.
     pub fn runbook_at(&self, plan: &Plan, site: &ChangeSite) -> Runbook {
         let (mut runbook, pending) = self.first_steps(plan, site);
-        if let Some(pending) = pending
+        if let Some(pending) = &pending
             && let Some(pause) = pending.add_steps(plan, site, None, &mut runbook)
         {
             runbook.require(pause);
         }
 
-        runbook.complete(site);
+        runbook.complete(site, pending.as_ref());
         runbook
     }
 
     /// Returns its instructions up to the edit, and the rest, which several changes can share.
     pub fn prepare(&self, plan: &Plan, site: &ChangeSite) -> (Runbook, Option<PendingRollout>) {
         let (mut runbook, pending) = self.first_steps(plan, site);
-        runbook.complete(site);
+        runbook.complete(site, None);
         (runbook, pending)
     }
 

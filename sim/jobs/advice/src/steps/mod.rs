@@ -4,6 +4,7 @@ mod checks;
 mod failover;
 mod procedure;
 mod restarts;
+mod restored_settings;
 mod rollout;
 mod runbook;
 pub(crate) mod setting;

@@ -285,7 +285,10 @@ impl RestartOrder<'_> {
                 }
             },
         );
-        runbook.require("You have noted its `replica-priority` as `<usual-priority>`.");
+        runbook.require(
+            "You have noted its `replica-priority` as `<usual-priority>`. If you stop early, set it \
+             again, also in any file.",
+        );
 
         let first = runbook.steps.len();
         let prefer = run("CONFIG SET replica-priority 1");

@@ -17,6 +17,8 @@ pub struct PendingRollout {
     pub(super) may_restart_nodes: bool,
     /// True if each node gets a volume, and so starts empty.
     pub adds_volumes: bool,
+    /// True if each node gets a writable file, which its first restart creates.
+    pub(super) adds_files: bool,
     /// True if a primary refuses writes without replicas.
     pub(crate) requires_replicas: bool,
     /// The actions that must come just before each node's restart.
@@ -42,6 +44,7 @@ impl PendingRollout {
         self.restarts_sentinels |= other.restarts_sentinels;
         self.may_restart_nodes |= other.may_restart_nodes;
         self.adds_volumes |= other.adds_volumes;
+        self.adds_files |= other.adds_files;
         self.requires_replicas |= other.requires_replicas;
         self.replicas = self.replicas.max(other.replicas);
         self.sentinels = self.sentinels.max(other.sentinels);
@@ -76,7 +79,7 @@ impl PendingRollout {
             .add_steps(plan, site, skip_if, &mut runbook)
             .unwrap_or_else(|| "These steps stop no writes.".to_owned());
 
-        runbook.complete(site);
+        runbook.complete(site, Some(self));
         runbook
     }
 

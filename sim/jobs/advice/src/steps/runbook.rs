@@ -7,10 +7,15 @@ use itertools::Itertools;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::restored_settings;
+use super::rollout::PendingRollout;
 use super::site::{ChangeSite, CommandRename, ModuleArguments};
 
 pub(crate) const MODULE_CAVEAT: &str = "Skip `CONFIG REWRITE` on a node that gets `--loadmodule` as an \
     argument, as in the Redis 8 image. Its next start would load the module twice, and fail.";
+
+pub(super) const IGNORE_FAILED_REWRITE: &str =
+    "If a node has no writable file, ignore the error of its rewrite.";
 
 const STOP_RULE: &str = "Stop if a process is down, a command fails, or a wait takes over a minute \
     although no server is loading or resyncing. Unless the step says otherwise, read that process's \
@@ -182,19 +187,21 @@ impl Runbook {
         }
     }
 
-    /// Adapts the finished steps to `site`, and adds the preconditions that follow from them.
-    pub(crate) fn complete(&mut self, site: &ChangeSite) {
+    /// Adapts the finished steps to `site`, and adds the preconditions that follow from them. `rollout`
+    /// is the one whose restarts are among the steps.
+    pub(crate) fn complete(&mut self, site: &ChangeSite, rollout: Option<&PendingRollout>) {
         let mut actions = self.steps.iter().flat_map(|step| &step.actions);
         if actions.any(|action| !action.commands().is_empty()) {
             self.require(STOP_RULE);
         }
-        self.adapt_rewrites(site);
+        self.adapt_rewrites(site, rollout);
+        restored_settings::save(self, site, rollout);
         self.require_commands(site);
         self.require_permissions();
     }
 
     /// Drops `CONFIG REWRITE` if it cannot succeed or does harm, and otherwise says when to skip it.
-    fn adapt_rewrites(&mut self, site: &ChangeSite) {
+    fn adapt_rewrites(&mut self, site: &ChangeSite, rollout: Option<&PendingRollout>) {
         let rewrite = run("CONFIG REWRITE");
         let mut actions = self.steps.iter().flat_map(|step| &step.actions);
         if !actions.any(|action| *action == rewrite) {
@@ -202,7 +209,7 @@ impl Runbook {
         }
 
         if site.can_rewrite && site.modules != ModuleArguments::Present {
-            self.require("If a node has no writable file, ignore the error of its rewrite.");
+            self.require(IGNORE_FAILED_REWRITE);
             if site.modules == ModuleArguments::Unknown {
                 self.require(MODULE_CAVEAT);
             }
@@ -212,7 +219,10 @@ impl Runbook {
         for step in &mut self.steps {
             step.actions.retain(|action| *action != rewrite);
         }
-        if site.can_rewrite {
+
+        // The start script of new files removes the modules, so a restored setting gets its rewrite.
+        let adds_files = rollout.is_some_and(|rollout| rollout.adds_files);
+        if site.can_rewrite && !adds_files {
             self.require(
                 "Do not run `CONFIG REWRITE`: it saves the nodes' `--loadmodule` arguments, and they \
                  then do not start. Make each edit by hand in the file of each node, too.",

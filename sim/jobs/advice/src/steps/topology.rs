@@ -52,6 +52,7 @@ impl TopologyChange {
             Self::PromptProxyRise => lower_proxy_rise(site, runbook),
             Self::SavedRoles => {
                 pending.restarts_nodes = true;
+                pending.adds_files = true;
                 save_roles(site, runbook);
             }
             Self::ReadinessProbe => {

@@ -26,7 +26,9 @@ struct PlainRunbookCase {
     edits_apply_at_once: bool,
     trouble: CaseTrouble,
     has_sidecars: bool,
+    has_files: bool,
     saves_roles: bool,
+    has_module: bool,
     must_fail: bool,
 }
 
@@ -132,10 +134,18 @@ fn combined_case(file: &str, changes: &[&str]) -> PlainRunbookCase {
         sentinels: 3,
         trouble: CaseTrouble::None,
         has_sidecars: file == "sidecars.yaml",
+        has_files: file == "files-and-arguments.yaml",
         saves_roles: changes.contains(&"saved-roles"),
+        has_module: file == "redis-8.yaml",
         ..PlainRunbookCase::default()
     };
-    let project = OwnerProject::new(&deployment(file));
+    let mut project = OwnerProject::new(&deployment(file));
+    if case.has_files {
+        for node in ["a", "b", "c"] {
+            std::fs::create_dir(project.0.path().join(node)).unwrap();
+            project = project.with_file(&format!("{node}/node.conf"), "hz 10\n");
+        }
+    }
     for &change in changes {
         case.expect_settings_of(change, &project.import().1);
     }
@@ -182,6 +192,20 @@ fn combined_cases() -> Vec<PlainRunbookCase> {
     cases
 }
 
+/// Returns rollouts with a failback, whose temporary priority Sentinel saves in any file of the node.
+fn failback_cases() -> [PlainRunbookCase; 3] {
+    let after_failover = |file, change| PlainRunbookCase {
+        has_failed_over: true,
+        ..combined_case(file, &[change])
+    };
+    let with_files = after_failover("files-and-arguments.yaml", "immediate-resync");
+    [
+        with_files.without("CONFIG REWRITE"),
+        with_files,
+        after_failover("roles-in-arguments.yaml", "saved-roles"),
+    ]
+}
+
 /// Returns each planned failover with a replica that cannot take over.
 fn troubled_hand_overs() -> Vec<PlainRunbookCase> {
     let mut cases = Vec::new();
@@ -221,6 +245,7 @@ fn each_runbook_loses_nothing_and_leaves_a_deployment_that_fails_over() {
     let mut cases: Vec<_> = all_changes().into_iter().map(case_of).collect();
     cases.extend(further_aof_cases());
     cases.extend(combined_cases());
+    cases.extend(failback_cases());
     cases.extend(troubled_hand_overs());
     let file = concat!(env!("CARGO_TARGET_TMPDIR"), "/plain-runbooks.json");
     std::fs::write(file, serde_json::to_string(&cases).unwrap()).unwrap();

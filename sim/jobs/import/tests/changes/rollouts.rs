@@ -126,6 +126,18 @@ fn the_servers_are_compared_before_the_first_restart() {
 }
 
 #[test]
+fn the_priority_of_a_failback_is_restored_in_the_new_file_too() {
+    let restored = "`CONFIG SET replica-priority <usual-priority>`. Run `CONFIG REWRITE`.";
+    for file in ["roles-in-arguments.yaml", "redis-8.yaml"] {
+        let project = OwnerProject::new(&deployment(file));
+        for runbooks in [project.runbooks(&[ROLES]), project.combined(&[ROLES])] {
+            let text = text_of(&runbooks);
+            assert!(text.contains(restored), "{text}");
+        }
+    }
+}
+
+#[test]
 fn a_file_gets_no_diff_after_an_edit_by_hand() {
     let project = OwnerProject::new(&deployment("redis-8.yaml"));
     let has_diffs = |changes| {
