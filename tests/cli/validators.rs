@@ -49,10 +49,43 @@ pub fn sarif_objections(log: &Value) -> Vec<String> {
         .collect()
 }
 
-/// Asserts that a log conforms to the SARIF schema, and returns the results of its run.
+/// Returns the text that a viewer shows for a message string, or `None` if a character of it is
+/// syntax: a single brace (§3.11.5), or in plain text an unescaped bracket or backslash (§3.11.6).
+fn shown_text(message: &str, is_plain: bool) -> Option<String> {
+    let mut shown = String::new();
+    let mut characters = message.chars();
+    while let Some(character) = characters.next() {
+        shown.push(match character {
+            '{' | '}' => characters.next().filter(|next| *next == character)?,
+            '\\' if is_plain => characters.next().filter(|next| r"\[]".contains(*next))?,
+            '[' | ']' if is_plain => return None,
+            _ => character,
+        });
+    }
+    Some(shown)
+}
+
+/// Returns each message of a SARIF log as a viewer shows it, and asserts that all are mere text.
+pub fn sarif_messages(value: &Value) -> Vec<String> {
+    let of_field = |(name, field): (&String, &Value)| match (name.as_str(), field.as_str()) {
+        ("text" | "markdown", Some(message)) => {
+            vec![shown_text(message, name == "text").expect(message)]
+        }
+        _ => sarif_messages(field),
+    };
+    match value {
+        Value::Object(fields) => fields.iter().flat_map(of_field).collect(),
+        Value::Array(items) => items.iter().flat_map(sarif_messages).collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// Asserts that a log conforms to SARIF's schema and its syntax of messages, and returns the results of its run.
 pub fn sarif(text: &str) -> Vec<Value> {
     let log: Value = serde_json::from_str(text).expect("JSON");
     assert_eq!(sarif_objections(&log), Vec::<String>::new(), "{text}");
+    assert!(!sarif_messages(&log).is_empty(), "{text}");
+
     let run = &log["runs"][0];
     let rules = run["tool"]["driver"]["rules"].as_array().expect("rules");
     let results = run["results"].as_array().expect("results");
@@ -61,6 +94,14 @@ pub fn sarif(text: &str) -> Vec<Value> {
         assert_eq!(rules[index as usize]["id"], result["ruleId"]);
     }
     results.clone()
+}
+
+#[test]
+fn a_message_with_a_link_or_a_placeholder_is_not_mere_text() {
+    for message in ["{0}", "a}", "{{{", "[a](1)", r"\\[a", r"a\n"] {
+        assert_eq!(shown_text(message, true), None, "{message}");
+    }
+    assert_eq!(shown_text(r"{{0}}\[\\", true).unwrap(), r"{0}[\");
 }
 
 /// Guards against validators that accept everything.

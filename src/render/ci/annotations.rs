@@ -2,7 +2,6 @@
 //!
 //! The runner reads them from both standard streams.
 
-use itertools::chain;
 use rebound_sim::scenario::escape;
 
 use super::report::{CiCase, CiReport};
@@ -12,61 +11,92 @@ use crate::output::sanitize;
 /// GitHub shows this many annotations of each level for a step, and silently drops the rest.
 const MAX_PER_LEVEL: usize = 10;
 
-/// Returns one line for each annotation. If a level has too many, its last line counts the omitted
-/// ones.
+/// The runner cuts off a longer message. It counts UTF-16 units (`AddIssue`, ExecutionContext.cs).
+const MAX_MESSAGE_LENGTH: usize = 4096;
+
+/// Returns one line for each annotation. Caveats come first within their level, so that no number of
+/// cases displaces them.
 pub fn lines(ci_report: &CiReport) -> String {
-    let problems = [Severity::Error, Severity::Warning].map(|level| of_level(ci_report, level));
-    let resolved = ci_report.resolved().take(MAX_PER_LEVEL);
-    let resolved = resolved.map(|case| {
+    let problems = |level: Severity| {
+        let cases = ci_report.problems();
+        let cases = cases.filter(|(rule, case)| case.level(*rule) == level);
+        cases
+            .map(|(rule, case)| format_annotation(level.into(), rule, case))
+            .collect()
+    };
+    let resolved = ci_report.resolved().map(|case| {
         let shown = escape_message(&case.detail_lines().join("\n"));
         let title = escape_property(&escape(&case.context()));
         format!("::notice title={title}::{shown}\n")
     });
-
     let skipped: Vec<String> = ci_report
         .skipped()
         .map(|case| format!("skipped {}: {}", case.scenario, case.found))
         .collect();
-    let caveats = [
-        combined("warning", ci_report.command, &ci_report.warnings),
-        combined("notice", ci_report.command, &skipped),
-    ];
-    chain!(problems, resolved, caveats).collect()
+
+    let title = ci_report.command;
+    let warnings = &ci_report.warnings;
+    [
+        of_level("error", title, &[], problems(Severity::Error)),
+        of_level("warning", title, warnings, problems(Severity::Warning)),
+        of_level("notice", title, &skipped, resolved.collect()),
+    ]
+    .concat()
 }
 
-/// Returns one annotation with all `messages`, so that GitHub's limit drops none of them.
-fn combined(kind: &str, title: &str, messages: &[String]) -> String {
-    if messages.is_empty() {
-        return String::new();
+/// Returns the `caveats` and the annotations of the `cases`. If they are too many, the last line counts
+/// the omitted ones.
+fn of_level(kind: &str, title: &str, caveats: &[String], cases: Vec<String>) -> String {
+    let title = escape_property(title);
+    let annotate = |message: &str| format!("::{kind} title={title}::{}\n", escape_message(message));
+
+    let mut annotations: Vec<String> = pack(caveats).iter().map(|text| annotate(text)).collect();
+    annotations.extend(cases);
+
+    let total = annotations.len();
+    if total > MAX_PER_LEVEL {
+        annotations.truncate(MAX_PER_LEVEL - 1);
+        let more = total - annotations.len();
+        annotations.push(annotate(&format!(
+            "{more} more of {total} are not shown here: see the log"
+        )));
     }
-    let lines: Vec<String> = messages.iter().map(|message| escape(message)).collect();
-    format!(
-        "::{kind} title={}::{}\n",
-        escape_property(title),
-        escape_message(&lines.join("\n"))
-    )
+    annotations.concat()
 }
 
-fn of_level(ci_report: &CiReport, level: Severity) -> String {
-    let kind: &str = level.into();
-    let mut cases: Vec<_> = ci_report.problems().collect();
-    cases.retain(|(rule, case)| case.level(*rule) == level);
-    let shown = match cases.len() {
-        all if all <= MAX_PER_LEVEL => all,
-        _ => MAX_PER_LEVEL - 1,
-    };
-    let mut lines: String = (cases.iter().take(shown))
-        .map(|(rule, case)| format_annotation(kind, *rule, case))
-        .collect();
-    let more = cases.len() - shown;
-    if more > 0 {
-        let title = escape_property(ci_report.command);
-        lines.push_str(&format!(
-            "::{kind} title={title}::{more} more of {} are not shown here: see the log\n",
-            cases.len()
-        ));
+/// Joins `caveats` into messages that the runner keeps whole. Only a caveat that is too long for any
+/// message continues in the next one.
+fn pack(caveats: &[String]) -> Vec<String> {
+    let length = |text: &str| text.encode_utf16().count();
+
+    let mut messages: Vec<String> = Vec::new();
+    for piece in caveats.iter().flat_map(|caveat| split(&escape(caveat))) {
+        match messages.last_mut() {
+            Some(last) if length(last) + length(&piece) < MAX_MESSAGE_LENGTH => {
+                last.push('\n');
+                last.push_str(&piece);
+            }
+            Some(_) | None => messages.push(piece),
+        }
     }
-    lines
+    messages
+}
+
+/// Cuts `text` into pieces that each fit into a message.
+fn split(text: &str) -> Vec<String> {
+    let mut pieces = Vec::new();
+    let mut piece = String::new();
+    let mut length = 0;
+    for character in text.chars() {
+        if length + character.len_utf16() > MAX_MESSAGE_LENGTH {
+            pieces.push(std::mem::take(&mut piece));
+            length = 0;
+        }
+        piece.push(character);
+        length += character.len_utf16();
+    }
+    pieces.push(piece);
+    pieces
 }
 
 fn format_annotation(kind: &str, rule: CiRule, case: &CiCase) -> String {
@@ -155,5 +185,38 @@ mod tests {
             let more = format!("::{} more of {count} are not shown", count - 9.min(count));
             assert_eq!(text.contains(&more), count > 10, "{text}");
         }
+    }
+
+    /// Returns the warnings that GitHub's runner keeps of a report with 12 drifted seeds.
+    fn kept_warnings(caveats: &[String]) -> Vec<String> {
+        let mut ci_report = CiReport::new("rebound check", ".");
+        ci_report.cases = vec![failed("a.json", CiCaseStatus::Drifted); 12];
+        ci_report.warnings = caveats.to_vec();
+
+        let text = lines(&ci_report);
+        let kept = text.lines().take(10).map(|line| {
+            let message = line.splitn(3, "::").last().unwrap().replace("%0A", "\n");
+            let units: Vec<u16> = message.encode_utf16().take(4096).collect();
+            String::from_utf16(&units).unwrap()
+        });
+        kept.collect()
+    }
+
+    #[test]
+    fn the_runner_keeps_each_caveat_beside_many_warnings() {
+        let caveats: Vec<String> = (0..100)
+            .map(|number| format!("caveat {number} {}.", "🙂".repeat(60)))
+            .collect();
+        let kept = kept_warnings(&caveats);
+
+        assert_eq!(kept[..4].join("\n"), caveats.join("\n"));
+        assert_eq!(kept[9], "7 more of 16 are not shown here: see the log");
+    }
+
+    #[test]
+    fn a_long_caveat_continues_in_the_next_annotation() {
+        let caveat = format!("a{}z", "🙂".repeat(3000));
+        let kept = kept_warnings(std::slice::from_ref(&caveat));
+        assert_eq!(kept[..2].concat(), caveat);
     }
 }

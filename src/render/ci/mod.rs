@@ -10,6 +10,7 @@ mod location;
 mod report;
 mod rule;
 pub mod sarif;
+mod sarif_message;
 pub mod summary;
 
 pub use explanation::Reproducer;

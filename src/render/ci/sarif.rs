@@ -11,6 +11,7 @@ use super::explanation::FindingExplanation;
 use super::location::SourceLocation;
 use super::report::{CiCase, CiCaseStatus, CiReport};
 use super::rule::CiRule;
+use super::sarif_message::SarifMessage;
 use crate::render::text::format::{URI_ESCAPED, instant};
 
 const SCHEMA: &str =
@@ -57,18 +58,12 @@ struct SarifToolDriver {
 #[serde(rename_all = "camelCase")]
 struct SarifRule {
     id: &'static str,
-    short_description: Value,
-    full_description: Value,
-    help: SarifRuleHelp,
+    short_description: SarifMessage,
+    full_description: SarifMessage,
+    /// The help shown beside a result. GitHub prefers its Markdown.
+    help: SarifMessage,
     help_uri: String,
     default_configuration: Value,
-}
-
-/// The help shown beside a result. GitHub prefers the Markdown.
-#[derive(Serialize)]
-struct SarifRuleHelp {
-    text: String,
-    markdown: String,
 }
 
 #[derive(Serialize)]
@@ -77,7 +72,7 @@ struct SarifResult {
     rule_id: &'static str,
     rule_index: usize,
     level: &'static str,
-    message: Value,
+    message: SarifMessage,
     locations: [Value; 1],
     #[serde(skip_serializing_if = "Option::is_none")]
     code_flows: Option<[Value; 1]>,
@@ -98,12 +93,12 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
     let mut invocation = json!({ "executionSuccessful": !ci_report.cases.iter().any(broken) });
     let skipped = ci_report.skipped().map(|case| {
         let text = format!("skipped {}: {}", case.context(), case.message());
-        json!({ "level": "note", "message": { "text": text } })
+        json!({ "level": "note", "message": SarifMessage::plain(&text) })
     });
     let warnings = ci_report
         .warnings
         .iter()
-        .map(|text| json!({ "level": "warning", "message": { "text": text } }));
+        .map(|text| json!({ "level": "warning", "message": SarifMessage::plain(text) }));
     let notifications: Vec<Value> = skipped.chain(warnings).collect();
     if !notifications.is_empty() {
         invocation["toolExecutionNotifications"] = notifications.into();
@@ -150,15 +145,12 @@ fn data_uri(text: &str) -> String {
 }
 
 fn sarif_rule(rule: CiRule) -> SarifRule {
-    let summary = || json!({ "text": rule.summary() });
+    let summary = || SarifMessage::plain(rule.summary());
     SarifRule {
         id: rule.id(),
         short_description: summary(),
         full_description: summary(),
-        help: SarifRuleHelp {
-            text: rule.help(),
-            markdown: rule.help(),
-        },
+        help: SarifMessage::formatted(&rule.help()),
         help_uri: data_uri(rule.summary()),
         default_configuration: json!({ "level": <&str>::from(rule.level()) }),
     }
@@ -190,22 +182,18 @@ fn sarif_result(rule: CiRule, case: &CiCase) -> SarifResult {
     property("expected", &case.expected);
     property("found", &case.found);
 
-    let fingerprint = fingerprint(rule, case);
     SarifResult {
         rule_id: rule.id(),
         rule_index: CiRule::all()
             .position(|known| known == rule)
             .unwrap_or_default(),
         level: case.level(rule).into(),
-        message: json!({ "text": message }),
+        message: SarifMessage::plain(&message),
         locations: [sarif_location(&case.place)],
         code_flows: case.explanation.as_ref().and_then(code_flow),
-        // GitHub reads only the first key. Without it GitHub hashes the line's text, and merges all
-        // expectations on one line.
-        partial_fingerprints: json!({
-            "primaryLocationLineHash": fingerprint,
-            "rebound/v1": fingerprint,
-        }),
+        // GitHub's `upload-sarif` computes `primaryLocationLineHash` from the line's text, and warns
+        // of each result that has another value there (`locationUpdateCallback`, fingerprints.ts).
+        partial_fingerprints: json!({ "rebound/v1": fingerprint(rule, case) }),
         baseline_state: case.course.map(|course| match course {
             // A regressed finding is missing from the previous report, so to SARIF it is new.
             FindingBaselineStatus::New | FindingBaselineStatus::Regressed => "new",
@@ -226,7 +214,7 @@ fn code_flow(explanation: &FindingExplanation) -> Option<[Value; 1]> {
     let steps = explanation.steps.iter().map(|step| {
         let mut location = sarif_location(&step.place);
         let words = format!("{} {} {}", instant(step.at_ns), step.host, step.words);
-        location["message"] = json!({ "text": words });
+        location["message"] = json!(SarifMessage::plain(&words));
         json!({ "location": location })
     });
     let steps: Vec<Value> = steps.collect();
@@ -260,7 +248,7 @@ mod tests {
     use super::*;
     use crate::render::ci::report::CiAssertionKind;
 
-    /// A changed fingerprint would reopen every alert that users have uploaded.
+    /// A changed fingerprint would reopen every alert in a consumer that tracks it.
     #[test]
     fn fingerprints_are_stable() {
         let place = SourceLocation {

@@ -41,6 +41,7 @@ pub mod resends;
 mod resharding;
 pub mod routing;
 mod rows;
+mod sarif_text;
 mod screen;
 pub mod secrets;
 mod suite;
