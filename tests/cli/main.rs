@@ -43,6 +43,7 @@ mod mistakes;
 mod mutants;
 mod names;
 mod omitted_fields;
+mod openings;
 mod outputs;
 mod overwriting;
 mod presets;
@@ -60,6 +61,7 @@ mod rows;
 mod samples;
 #[path = "../sampling/mod.rs"]
 mod sampling;
+mod sarif_text;
 mod serve;
 mod shards;
 mod shrinking;

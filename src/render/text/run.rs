@@ -158,8 +158,8 @@ pub fn add_causes(
         let brief = warning(context.brief_warning.unwrap_or(text));
         layout.shortenable(PartRank::Warning, warning(text), brief);
     }
-    // Otherwise the first sentence could be that all commands were served.
-    if report.commands.issued > 0 && report.causes.contains_key(CheckId::ProgramFailed.name()) {
+    // No figure of the clients shows this, whatever else they have suffered.
+    if report.causes.contains_key(CheckId::ProgramFailed.name()) {
         layout.required(line("A program failed."));
     }
     let opening = SummaryOpening::of_run(report, &context.explanation);

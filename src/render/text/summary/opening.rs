@@ -61,9 +61,13 @@ impl SummaryOpening {
         if report.has_untested_rule() {
             caveats.push(UNTESTED_RULE.to_owned());
         }
+
+        // The report has already said that a program failed.
+        let main = report.main_finding().map(|finding| finding.check);
+        let lead = totals.lead(main.filter(|check| *check != CheckId::ProgramFailed));
         SummaryOpening {
             caveats,
-            impact: totals.describe_impact(),
+            impact: lead + &totals.describe_impact(),
         }
     }
 
@@ -97,11 +101,12 @@ impl SummaryOpening {
             (0, _) => "No seed was run.".to_owned(),
             (_, 0) => format!("In {}: {}", count(runs, "run"), totals.describe_impact()),
             (_, _) => format!(
-                "{} of {} {} flagged ({}). Over all runs: {}",
+                "{} of {} {} flagged ({}). {}Over all runs: {}",
                 grouped(flagged),
                 count(runs, "run"),
                 was_or_were(flagged),
                 share(flagged, runs),
+                totals.lead(worst_check(report)),
                 totals.describe_impact()
             ),
         };
@@ -186,6 +191,15 @@ impl SummaryOpening {
         caveats.extend(steps.take(EXPLAINED_STEPS).map(step_count));
         caveats
     }
+}
+
+/// Returns the check with the worst harm among those that have flagged a run of the sweep.
+fn worst_check(report: &SweepReport) -> Option<CheckId> {
+    let found = report.findings.iter().filter(|(_, number)| **number > 0);
+    let checks = found.filter_map(|(name, _)| CheckId::named(name));
+    checks
+        .filter(|check| !check.is_inconclusive())
+        .min_by_key(|check| (check.description().harm, *check))
 }
 
 /// Says how many requests met a hand-over, or the stated rule. Without any, a clean result says
@@ -290,6 +304,16 @@ impl FinalHarm {
     }
 }
 
+/// Returns a sentence such as "2 reads returned stale data.", unless `number` is zero.
+fn counted(number: u64, noun: &str, rest: &str) -> Option<String> {
+    (number > 0).then(|| format!("{} {rest}.", count(number, noun)))
+}
+
+/// Like [`counted`], with "was" or "were" before `rest`.
+fn passive(number: u64, noun: &str, rest: &str) -> Option<String> {
+    counted(number, noun, &format!("{} {rest}", was_or_were(number)))
+}
+
 /// The results of a run or a sweep from which its impact is described.
 struct ClientImpactMetrics<'a> {
     figures: RunOrSweepMetrics<'a>,
@@ -313,36 +337,82 @@ struct ClientImpactMetrics<'a> {
 }
 
 impl ClientImpactMetrics<'_> {
+    /// Returns the sentence for the `main` finding and a space, unless the impact begins with a harm.
+    /// Without it, a flagged run would open with good news.
+    fn lead(&self, main: Option<CheckId>) -> String {
+        let begins_with_harm = self.why_no_figures().is_none() && !self.describe_harms().is_empty();
+        match main {
+            Some(check) if !begins_with_harm => format!("{} ", check.description().summary),
+            Some(_) | None => String::new(),
+        }
+    }
+
     /// Says what the clients experienced: each harm, the worst first, and whether writes were lost.
     fn describe_impact(&self) -> String {
-        let commands = self.figures.commands;
-        let writes = self.figures.writes;
-        // A program without a scenario starts its own servers, and its exit code is the verdict.
-        if !self.has_scenario {
-            return "Only the program's exit code was judged.".to_owned();
-        }
-        if self.figures.clients.total == 0 {
-            return "The scenario has no clients, so only the servers were checked.".to_owned();
-        }
-        let traffic = self.traffic.iter().flat_map(traffic::describe);
-        if commands.issued == 0 {
-            return std::iter::once("The clients issued no commands.".to_owned())
-                .chain(traffic)
-                .join(" ");
-        }
-        let found = |check: CheckId| self.findings.get(check.name()).copied().unwrap_or(0);
-        if found(CheckId::NotSimulated) > 0
-            && self.findings.keys().all(|name| is_inconclusive(name))
-        {
-            return "The effect on the clients was not judged.".to_owned();
+        if let Some(reason) = self.why_no_figures() {
+            return reason;
         }
 
-        let counted = |number: u64, noun: &str, rest: &str| {
-            (number > 0).then(|| format!("{} {rest}.", count(number, noun)))
-        };
-        let passive = |number: u64, noun: &str, rest: &str| {
-            counted(number, noun, &format!("{} {rest}", was_or_were(number)))
-        };
+        let mut sentences = self.describe_harms();
+        if sentences.is_empty() {
+            // The wire does not show what a real library has told its caller.
+            let served = if self.has_real_clients {
+                "served"
+            } else {
+                "served without an error"
+            };
+            sentences.extend(passive(self.figures.commands.served, "command", served));
+        }
+
+        sentences.extend(self.traffic.iter().flat_map(traffic::describe));
+        if !self.has_long_outage() {
+            let explained = self
+                .ending
+                .as_ref()
+                .and_then(|ending| ending.short_outage.clone());
+            sentences.extend(self.describe_outage().or(explained));
+        }
+        sentences.extend(self.describe_safety().map(str::to_owned));
+        sentences.extend(self.hand_overs.clone());
+        sentences.join(" ")
+    }
+
+    /// Returns the sentences that take the place of the clients' figures, if those say nothing.
+    fn why_no_figures(&self) -> Option<String> {
+        // A program without a scenario starts its own servers, and its exit code is the verdict.
+        if !self.has_scenario {
+            return Some("Only the program's exit code was judged.".to_owned());
+        }
+        if self.figures.clients.total == 0 {
+            return Some(
+                "The scenario has no clients, so only the servers were checked.".to_owned(),
+            );
+        }
+        if self.figures.commands.issued == 0 {
+            let traffic = self.traffic.iter().flat_map(traffic::describe);
+            let idle = std::iter::once("The clients issued no commands.".to_owned());
+            return Some(idle.chain(traffic).join(" "));
+        }
+
+        let is_unjudged = self.count_findings(CheckId::NotSimulated) > 0
+            && self.findings.keys().all(|name| is_inconclusive(name));
+        is_unjudged.then(|| "The effect on the clients was not judged.".to_owned())
+    }
+
+    fn count_findings(&self, check: CheckId) -> u64 {
+        self.findings.get(check.name()).copied().unwrap_or(0)
+    }
+
+    fn has_long_outage(&self) -> bool {
+        self.longest_outages().into_iter().max() > Some(RunHarm::LONG_OUTAGE.0)
+    }
+
+    /// Returns a sentence for each harm to the clients, the worst first.
+    fn describe_harms(&self) -> Vec<String> {
+        let commands = self.figures.commands;
+        let writes = self.figures.writes;
+        let found = |check: CheckId| self.count_findings(check);
+
         // In an incomplete run, open commands have merely been cut off.
         let unfinished = if self.is_complete {
             commands.unfinished
@@ -356,14 +426,10 @@ impl ClientImpactMetrics<'_> {
         );
         let lost_pops = (self.findings_of)(Cause::LostPop).unwrap_or(0);
         let ending = self.ending.as_ref();
-        let outage = self.describe_outage();
-        let is_long = self.longest_outages().into_iter().max() > Some(RunHarm::LONG_OUTAGE.0);
-        let (long_outage, short_outage) = if is_long {
-            (outage, None)
+        let long_outage = if self.has_long_outage() {
+            self.describe_outage()
         } else {
-            let explained = ending.and_then(|ending| ending.short_outage.clone());
-            let long = ending.and_then(|ending| ending.long_outage.clone());
-            (long, outage.or(explained))
+            ending.and_then(|ending| ending.long_outage.clone())
         };
 
         let sentences = [
@@ -390,22 +456,7 @@ impl ClientImpactMetrics<'_> {
             long_outage,
             self.describe_bounces(),
         ];
-        let mut sentences: Vec<String> = sentences.into_iter().flatten().collect();
-
-        if sentences.is_empty() {
-            // The wire does not show what a real library has told its caller.
-            let served = if self.has_real_clients {
-                "served"
-            } else {
-                "served without an error"
-            };
-            sentences.extend(passive(commands.served, "command", served));
-        }
-        sentences.extend(traffic);
-        sentences.extend(short_outage);
-        sentences.extend(self.describe_safety().map(str::to_owned));
-        sentences.extend(self.hand_overs.clone());
-        sentences.join(" ")
+        sentences.into_iter().flatten().collect()
     }
 
     /// Says from when until when commands failed, if that is long. Their clients can be served in
