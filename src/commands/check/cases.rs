@@ -12,7 +12,6 @@ use rebound_sim::scenario::ExpectedVerdict;
 use crate::render::ci::{
     CiAssertionKind, CiCase, CiCaseStatus, CiReport, Reproducer, SourceLocation,
 };
-use crate::render::text::check;
 
 const STILL_FLAGGED: &str = "still flagged, as recorded";
 
@@ -50,7 +49,7 @@ pub fn add(
             case.details.push(("result", case.found.clone()));
         }
 
-        if check::is_still_flagged(&judged.item) {
+        if judged.is_still_flagged() {
             case.details.push((STILL_FLAGGED, case.found.clone()));
         }
 
@@ -101,7 +100,7 @@ fn to_ci_case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
             CheckOutcome::Drifted => CiCaseStatus::Drifted,
             CheckOutcome::Failed => CiCaseStatus::Failed,
             // A regression seed is untested if its run proves nothing, as when no fault fired.
-            CheckOutcome::NotJudged if check::is_untested(found) => CiCaseStatus::Inconclusive,
+            CheckOutcome::NotJudged if judged.is_untested() => CiCaseStatus::Inconclusive,
             CheckOutcome::NotJudged => CiCaseStatus::NotJudged,
         },
         expected: found.expected.clone(),

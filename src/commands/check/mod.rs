@@ -241,7 +241,7 @@ fn check_folders(
     ci_report: &mut CiReport,
     out: &Output,
 ) -> Result<(CheckReport, Vec<Option<KeepAdvice>>), Failure> {
-    let mut report = CheckReport::new(Vec::new());
+    let mut report = CheckReport::new([]);
     let mut advice = Vec::new();
     for (folder, scenarios) in folders {
         let options = options_for(arguments, folder, scenarios)?;
@@ -306,7 +306,7 @@ fn check_and_print(
 
     // A seed that was skipped proves nothing, and nor does one whose fault never fired.
     let skips_seeds = !arguments.keep && report.skipped.iter().any(|file| file.has_seeds);
-    let is_untested = report.items.iter().any(text::is_untested);
+    let is_untested = report.count_untested() > 0;
     let objections = [
         (report.totals.failed > 0).then_some(Objection::NewFailure),
         (skips_seeds || is_untested).then_some(Objection::Doubt),
@@ -323,7 +323,7 @@ fn check_and_print(
             "a retest cannot judge a finding that is also gone under the kept version"
         } else if mode == CheckMode::Retest {
             "an untested seed cannot show that its findings are gone"
-        } else if report.items.iter().any(text::has_untested_rule) {
+        } else if !report.untested_rules.is_empty() {
             "an untested rule cannot show a bug: let some clients send during the hand-over"
         } else if arguments.keep {
             "a run that tests nothing was not kept: make its fault meet the clients, or save a new one with `rebound test`"

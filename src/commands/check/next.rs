@@ -9,7 +9,6 @@ use rebound_sim::scenario::shell_path;
 use super::Arguments;
 use crate::arguments::SCENARIO_DIRECTORY;
 use crate::commands::versions::newer_release;
-use crate::render::text::check::is_still_flagged;
 use crate::render::text::keep_advice::KeepAdvice;
 
 /// The most commands that a report suggests.
@@ -24,7 +23,7 @@ pub fn for_flagged_seeds(
 ) -> Vec<String> {
     let flagged = items.iter().filter(|(task, result)| {
         let is_modelled = task.version.binaries().is_none() && task.plan.programs().is_none();
-        is_modelled && is_still_flagged(&result.item)
+        is_modelled && result.is_still_flagged()
     });
 
     let same_check = check_command(&arguments.paths, arguments.scenarios.as_deref());

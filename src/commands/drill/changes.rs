@@ -42,18 +42,24 @@ fn title_of(change: &RecommendedChange) -> String {
     format!("Change {}: {}{mark}", change.number, change.with)
 }
 
-/// Returns `text`, in which "(change 1)" and the like lead to the first change that they name.
-pub fn with_links(text: &str, report: &InitReport) -> RichText {
-    let linked = || {
-        let (before, rest) = text.split_at(text.find("(change")?);
-        let (words, after) = rest.split_at(rest.find(')')? + 1);
-        let number = words.split([' ', ',', ')']).nth(1)?;
-        let mut changes = report.procedure.as_ref()?.changes.iter();
-        let change = changes.find(|change| change.number.to_string() == number)?;
-        let link = RichText::from(words).linked_to(&format!("#{}", anchor(&title_of(change))));
-        Some(RichText::from(before) + link + with_links(after, report))
-    };
-    linked().unwrap_or_else(|| text.into())
+/// Returns the fix of `risk`, in which "(change 1)" and the like lead to the first change that they name.
+pub fn linked_fix(risk: &DrillRisk, report: &InitReport) -> Option<RichText> {
+    let fix = risk.fix.as_ref()?;
+    let procedure = report.procedure.as_ref();
+    let changes = procedure.map_or(&[][..], |procedure| &procedure.changes);
+
+    let mut text = RichText::default();
+    let mut end = 0;
+    for reference in &risk.fix_references {
+        let is_named = |change: &&RecommendedChange| change.number == reference.first_change;
+        if let Some(change) = changes.iter().find(is_named) {
+            let address = format!("#{}", anchor(&title_of(change)));
+            let link = RichText::from(&fix[reference.place.clone()]).linked_to(&address);
+            text = text + &fix[end..reference.place.start] + link;
+            end = reference.place.end;
+        }
+    }
+    Some(text + &fix[end..])
 }
 
 /// Returns the section about the defects that no measured change removes, if there are any.

@@ -37,7 +37,7 @@ impl InitReport {
         if !risk.drills.is_empty() {
             name = name + format!(" ({})", risk.drills.join(", "));
         }
-        let fix = risk.fix.as_ref().map(|fix| changes::with_links(fix, self));
+        let fix = changes::linked_fix(risk, self);
         paragraph(name) + paragraph(&risk.why) + paragraphs(fix)
     }
 }

@@ -25,7 +25,6 @@ impl InitReport {
         TrialTable {
             columns: &["drill", "outage", "of reads", "lost writes", "result"],
             main_figures: &[0, 2],
-            counts: &[],
             bar: 0,
             rows: self
                 .drills

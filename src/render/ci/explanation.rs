@@ -127,9 +127,8 @@ struct PickedExplanationStep {
 impl ExplanationStepPicker<'_> {
     /// Returns `true` if a line is about the finding's command.
     fn is_of_command(&self, line: &StoryLine) -> bool {
-        let number = line.command.map(|number| format!(" #{number}"));
-        let command = self.finding.command.as_deref();
-        matches!((command, number), (Some(command), Some(number)) if command.ends_with(&number))
+        let command = self.finding.data.as_ref().and_then(|data| data.command);
+        command.is_some_and(|(number, _)| line.command == Some(number))
     }
 
     /// Returns the last scenario step before the finding, or else the first one.

@@ -43,13 +43,11 @@ fn explained_row(
     let since_ns = match finding.chain.first() {
         Some(hop) => hop.at_ns,
         None => {
-            let command = finding.command.as_ref()?;
-            let number = &command[command.rfind(" #")?..];
+            let (number, _) = finding.data.as_ref()?.command?;
             let mut arrows = diagram.arrows.iter();
-            arrows
-                .find(|arrow| arrow.label.ends_with(number))?
-                .sent
-                .nanos()
+            let request = arrows
+                .find(|arrow| arrow.look == ArrowStyle::Request && arrow.command == Some(number))?;
+            request.sent.nanos()
         }
     };
     rows.position(|row| row.at.nanos() >= since_ns)

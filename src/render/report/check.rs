@@ -81,8 +81,9 @@ fn matrix(report: &CheckReport) -> Document {
                 .iter()
                 .filter(|(_, item)| item.version == **version);
             let worst = matching.min_by_key(|(_, item)| rank(item.outcome));
-            let link = worst
-                .map(|(index, item)| check::outcome(item, 0).linked_to(&format!("#item-{index}")));
+            let link = worst.map(|(index, _)| {
+                check::outcome(report, *index, 0).linked_to(&format!("#item-{index}"))
+            });
             cells.push(link.unwrap_or_default().into());
         }
         table.row(cells);

@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use rebound_batch::RegressionCheckOptions;
-use rebound_batch::check::{CheckReport, RULE_WITHOUT_REQUEST, RetestedSeed};
+use rebound_batch::check::{CheckReport, RetestedSeed};
 use rebound_sim::results::{CheckOutcome, ScenarioTestKind, ScenarioTestResult, Verdict};
 use rebound_sim::scenario::escape;
 
@@ -14,23 +14,6 @@ use crate::render::document::{Document, RichText, command, gap, labelled, line, 
 
 /// The column at which the details of an item begin.
 const COLUMN: usize = 9;
-
-/// Returns whether an item is a seed or an expectation whose runs have tested nothing.
-pub fn is_untested(item: &ScenarioTestResult) -> bool {
-    item.outcome == CheckOutcome::NotJudged
-        && (item.kind == ScenarioTestKind::Regression || has_untested_rule(item))
-}
-
-pub fn has_untested_rule(item: &ScenarioTestResult) -> bool {
-    item.found.contains(RULE_WITHOUT_REQUEST)
-}
-
-/// Returns whether an item is a seed that passes because its findings were recorded.
-pub fn is_still_flagged(item: &ScenarioTestResult) -> bool {
-    item.kind == ScenarioTestKind::Regression
-        && item.outcome == CheckOutcome::Passed
-        && item.found.starts_with(Verdict::Flagged.name())
-}
 
 /// Returns whether a retest has a seed that has lost a finding even as it was kept.
 pub fn has_outdated_seed(report: &CheckReport, advice: &[Option<KeepAdvice>]) -> bool {
@@ -86,7 +69,7 @@ pub fn document(
             CheckOutcome::Passed => !view.is_quiet && (is_retest || passed || has_remarks),
             CheckOutcome::Drifted => !view.is_quiet || !is_retest,
             CheckOutcome::Failed => true,
-            CheckOutcome::NotJudged => !view.is_quiet || is_untested(result),
+            CheckOutcome::NotJudged => !view.is_quiet || report.is_untested(index),
         };
         if is_listed {
             document += item(view, report, index, advice.as_ref());
@@ -109,18 +92,18 @@ pub fn item(
     let item = &report.items[index];
     let (head, details) = match report.retested.get(index) {
         Some(seed) => retested_item(item, seed, advice),
-        None => recorded_item(view, item, advice),
+        None => recorded_item(view, report, index, advice),
     };
     (line(head.with_id(format!("item-{index}"))) + details.indented(COLUMN)).classed("item")
 }
 
-/// Returns the word for an item's outcome, in its colour and at least `width` wide.
-pub fn outcome(item: &ScenarioTestResult, width: usize) -> RichText {
-    let (style, word) = match item.outcome {
+/// Returns the word for the outcome of the item at `index`, in its colour and at least `width` wide.
+pub fn outcome(report: &CheckReport, index: usize, width: usize) -> RichText {
+    let (style, word) = match report.items[index].outcome {
         CheckOutcome::Passed => (Style::Good, "passed"),
         CheckOutcome::Drifted => (Style::Warning, "drifted"),
         CheckOutcome::Failed => (Style::Bad, "FAILED"),
-        CheckOutcome::NotJudged if is_untested(item) => (Style::Warning, "untested"),
+        CheckOutcome::NotJudged if report.is_untested(index) => (Style::Warning, "untested"),
         CheckOutcome::NotJudged => (Style::Warning, "not judged"),
     };
     RichText::styled(style, format!("{word:width$}"))
@@ -128,9 +111,11 @@ pub fn outcome(item: &ScenarioTestResult, width: usize) -> RichText {
 
 fn recorded_item(
     view: ReportView,
-    item: &ScenarioTestResult,
+    report: &CheckReport,
+    index: usize,
     advice: Option<&KeepAdvice>,
 ) -> (RichText, Document) {
+    let item = &report.items[index];
     let kind = match item.kind {
         ScenarioTestKind::Regression => "seed",
         ScenarioTestKind::Expectation => "seeds",
@@ -140,7 +125,7 @@ fn recorded_item(
         item.scenario, item.version, item.seeds, item.expected
     );
 
-    let is_judged = item.outcome != CheckOutcome::NotJudged || is_untested(item);
+    let is_judged = item.outcome != CheckOutcome::NotJudged || report.is_untested(index);
     let replay = if is_judged {
         item.replay.as_ref()
     } else {
@@ -166,7 +151,7 @@ fn recorded_item(
     if item.outcome != CheckOutcome::Passed {
         details += advice.and_then(KeepAdvice::describe).map(line);
     }
-    (outcome(item, 7) + subject, details)
+    (outcome(report, index, 7) + subject, details)
 }
 
 /// Describes the fate of a kept seed's findings.
@@ -233,11 +218,7 @@ pub fn closing(report: &CheckReport) -> Document {
             .smallest_clean_sample
             .and_then(detection_limit)
             .map(paragraph);
-        let still_flagged = report
-            .items
-            .iter()
-            .filter(|item| is_still_flagged(item))
-            .count();
+        let still_flagged = report.still_flagged.len();
         if still_flagged > 0 {
             let seeds = count(still_flagged as u64, "seed");
             closing += line(format!(
@@ -255,7 +236,7 @@ pub fn closing(report: &CheckReport) -> Document {
 
 /// Says how many seeds would judge the expectations that were not judged, if there are any.
 pub fn too_few_seeds_note(report: &CheckReport) -> Option<Document> {
-    let untested = report.items.iter().filter(|item| is_untested(item)).count();
+    let untested = report.count_untested();
     let seeds = RegressionCheckOptions::SEEDS_PER_SCENARIO;
     let note = format!(
         "Shares and min_max_chain are judged only with --seeds-per-scenario {seeds} or more."

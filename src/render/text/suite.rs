@@ -20,7 +20,7 @@ use rebound_trial::platform::PlatformReport;
 pub use super::failed_run::ExplanationDetail;
 use super::failed_run::FailedRun;
 use super::format::{count, grouped};
-use super::row::{RowExplanation, RowReason, RowSeverity, TrialRow};
+use super::row::{RowCount, RowExplanation, RowReason, RowSeverity, TrialRow};
 use super::trial::TrialTable;
 use super::{baseline, programs, trial};
 use crate::render::document::{RichText, Table};
@@ -39,7 +39,6 @@ pub(super) fn table_of(rows: impl Iterator<Item = TrialRow>) -> TrialTable {
             "result",
         ],
         main_figures: &[0, 3],
-        counts: &[2, 4, 5],
         bar: 0,
         rows: rows.collect(),
     }
@@ -54,6 +53,7 @@ pub(super) fn row(
     TrialRow {
         name,
         figures: figures.map(figure_cells).unwrap_or_default().into(),
+        counts: figures.map(counts_of).unwrap_or_default(),
         result: with_unanswered(words, figures),
         tone: Some(trial::tone(result)),
         outage: figures.map(FailoverFigures::outage),
@@ -350,6 +350,15 @@ fn known_failures(result: &FailoverResult) -> impl Iterator<Item = String> {
         .chain(unused)
         .chain(baseline::phrases(&result.changes))
         .chain(is_uncompared(result).then(|| "not compared".to_owned()))
+}
+
+/// Returns the counts among [`figure_cells`] that have a column only with `--verbose`.
+fn counts_of(figures: &FailoverFigures) -> Vec<RowCount> {
+    vec![
+        RowCount::new(2, &[figures.failed_calls]),
+        RowCount::new(4, &[figures.duplicates]),
+        RowCount::new(5, &[Some(figures.bounces)]),
+    ]
 }
 
 fn figure_cells(figures: &FailoverFigures) -> [String; 6] {

@@ -157,8 +157,6 @@ pub struct TrialTable {
     pub columns: &'static [&'static str],
     /// The indices of the figures that have a column without `--verbose`.
     pub main_figures: &'static [usize],
-    /// The indices of the figures that otherwise follow the result.
-    pub counts: &'static [usize],
     /// The index of the figure that has a bar on a page.
     pub bar: usize,
     pub rows: Vec<TrialRow>,
@@ -189,22 +187,20 @@ impl TrialTable {
         shown: &[usize],
         has_notes: bool,
     ) -> String {
-        let is_known = |index: usize| {
-            self.rows
-                .iter()
-                .any(|row| !["?", ""].contains(&&*row.figures[index]))
+        let is_known_anywhere = |figure: usize| {
+            let mut counts = self.rows.iter().flat_map(|row| &row.counts);
+            counts.any(|count| count.figure == figure && count.is_known)
         };
-        let others = row.figures.iter().enumerate().filter(|(index, cell)| {
-            !shown.contains(index)
-                && self.counts.contains(index)
-                && (is_known(*index) || !has_notes)
-                && cell.contains(|character| matches!(character, '1'..='9' | '?'))
-        });
-        chain!(
-            [result.to_owned()],
-            others.map(|(index, cell)| format!("{} {cell}", self.columns[index + 1]))
-        )
-        .join("; ")
+
+        let mut text = result.to_owned();
+        for count in &row.counts {
+            let figure = count.figure;
+            let is_left_to_notes = has_notes && !is_known_anywhere(figure);
+            if !count.is_zero && !shown.contains(&figure) && !is_left_to_notes {
+                text += &format!("; {} {}", self.columns[figure + 1], row.figures[figure]);
+            }
+        }
+        text
     }
 
     /// Renders it for a terminal. A result that does not fit continues in its column, or below

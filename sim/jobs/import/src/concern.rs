@@ -42,6 +42,8 @@ pub(crate) struct ImportWarning {
     /// The names of the processes whose settings show the defect.
     pub subjects: Vec<String>,
     pub setting: Option<&'static str>,
+    /// The settings whose difference between servers it makes needless to report.
+    pub covered_settings: Vec<&'static str>,
     /// The advice to copy a value of `setting`, which is safe only if no warning concerns that.
     pub copy_advice: Option<String>,
 }
@@ -55,6 +57,7 @@ impl ImportWarning {
             defect: None,
             subjects: Vec::new(),
             setting: None,
+            covered_settings: Vec::new(),
             copy_advice: None,
         }
     }

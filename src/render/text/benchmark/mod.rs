@@ -19,7 +19,7 @@ use rebound_trial::judge::TrialResult;
 
 use self::sentences::{mean_span, phase_name, with_interval};
 use super::format::{count, grouped, short_span};
-use super::row::{RowExplanation, RowFact, RowReason, RowSeverity, TrialRow};
+use super::row::{RowCount, RowExplanation, RowFact, RowReason, RowSeverity, TrialRow};
 use super::trial::{self, TrialTable};
 
 const COLUMNS: [&str; 9] = [
@@ -59,6 +59,19 @@ fn figures(row: &BenchmarkRow) -> [String; 7] {
         both(&|build| build.never_recovered.to_string()),
         both(&|build| build.lost_writes.map_or("?".to_owned(), grouped)),
         both(&|build| grouped(build.bounces)),
+    ]
+}
+
+/// Returns the counts among the [`figures`] of a row.
+fn counts_of(row: &BenchmarkRow) -> Vec<RowCount> {
+    let count = |figure: usize, of: fn(&BuildSummary) -> Option<u64>| match &row.result.builds {
+        Some(builds) => RowCount::new(figure, &builds.iter().map(of).collect_vec()),
+        None => RowCount::new(figure, &[None]),
+    };
+    vec![
+        count(4, |build| Some(build.never_recovered as u64)),
+        count(5, |build| build.lost_writes),
+        count(6, |build| Some(build.bounces)),
     ]
 }
 
@@ -149,6 +162,7 @@ fn table_row(comparison: &BuildComparison, row: &BenchmarkRow) -> TrialRow {
     TrialRow {
         name: escape(&row.case),
         figures: figures(row).into(),
+        counts: counts_of(row),
         result: result_cell(row),
         tone: rank.map(trial::tone),
         outage,
@@ -258,7 +272,6 @@ pub fn table(comparison: &BuildComparison) -> TrialTable {
     TrialTable {
         columns: &COLUMNS,
         main_figures: &[2, 3],
-        counts: &[4, 5, 6],
         bar: 1,
         rows: comparison
             .cases

@@ -105,7 +105,7 @@ pub fn harm_table(harms: &HarmTable) -> Document {
         table.row(cells.into_iter().map(Cell::of_lines));
     }
 
-    let caption = paragraph(caption(harms, &table, has_one_group)).classed("note");
+    let caption = paragraph(caption(harms, has_one_group)).classed("note");
     let mut document = Document::from(table).indented(2).classed("harms") + gap() + caption;
     document += stale_read_note(harms).map(|note| paragraph(note).classed("caveat"));
     document + harms.own_versions.as_ref().map(own_versions::note)
@@ -169,7 +169,7 @@ fn error_lines(group: &GroupHarm) -> Vec<RichText> {
         .collect()
 }
 
-fn caption(table: &HarmTable, cells: &Table, has_one_group: bool) -> String {
+fn caption(table: &HarmTable, has_one_group: bool) -> String {
     let runs = count(table.rows.first().map_or(0, |row| row.runs), "run");
     let mut caption = if has_one_group {
         format!("Counts are totals over {runs}.")
@@ -178,12 +178,10 @@ fn caption(table: &HarmTable, cells: &Table, has_one_group: bool) -> String {
     };
     caption += " A wait is the longest time that a client went unserved.";
 
-    let mut lines = cells
-        .rows
-        .iter()
-        .flat_map(|row| &row[1..])
-        .flat_map(|cell| &cell.lines);
-    if lines.any(|line| line.plain().starts_with(UNKNOWN)) {
+    let groups = table.rows.iter().flat_map(|row| &row.groups);
+    let mut counts =
+        groups.flat_map(|group| [group.lost_writes, group.stale_reads, group.bounced_clients]);
+    if counts.any(|count| count.is_none()) {
         caption += &format!(" {UNKNOWN} means that the runs could not measure it.");
     }
     caption

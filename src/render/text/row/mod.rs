@@ -27,10 +27,30 @@ const COLUMN: usize = 10;
 /// The most phases of an outage without `--verbose`.
 const BRIEF_PHASES: usize = 4;
 
+/// A figure that follows the result of its row where it has no column, unless it is zero.
+pub struct RowCount {
+    /// Its index among the row's figures.
+    pub figure: usize,
+    pub is_known: bool,
+    pub is_zero: bool,
+}
+
+impl RowCount {
+    /// `values` has the count of each build that the cell shows, or `None` where it is unknown.
+    pub fn new(figure: usize, values: &[Option<u64>]) -> RowCount {
+        RowCount {
+            figure,
+            is_known: values.iter().any(Option::is_some),
+            is_zero: values.iter().all(|value| *value == Some(0)),
+        }
+    }
+}
+
 #[derive(Default)]
 pub struct TrialRow {
     pub name: String,
     pub figures: Vec<String>,
+    pub counts: Vec<RowCount>,
     pub result: String,
     /// The result without details, for a terminal in which `result` would take a second line.
     pub short_result: Option<String>,

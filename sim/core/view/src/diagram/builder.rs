@@ -40,7 +40,7 @@ pub(super) struct CandidateDiagramRow {
 #[derive(Copy, Clone)]
 pub(super) struct DiagramEntryClient {
     pub client: ClientId,
-    number: Option<u32>,
+    pub number: Option<u32>,
 }
 
 impl DiagramEntryClient {

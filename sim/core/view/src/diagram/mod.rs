@@ -113,6 +113,8 @@ pub struct Arrow {
     pub detail: String,
     /// The kind of message, for styling.
     pub look: ArrowStyle,
+    /// The number of the client's command to which the message belongs, if any.
+    pub command: Option<u32>,
 }
 
 impl Arrow {

@@ -75,6 +75,7 @@ pub(super) fn build(
                             label: arrow.label.clone(),
                             detail: arrow.detail.clone(),
                             look: arrow.style,
+                            command: entry.client.and_then(|client| client.number),
                         });
                     }
                 }

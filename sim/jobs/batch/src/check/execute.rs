@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crate::check::expectation::{ExpectationTally, RULE_WITHOUT_REQUEST};
+use derive_more::Display;
 use rebound_engine::Schedule;
 use rebound_sim::results::{
     Cause, CheckOutcome, MODEL, Owner, RunReport, ScenarioTestKind, ScenarioTestResult, Verdict,
@@ -30,6 +31,38 @@ pub struct RegressionTaskResult {
     pub seed: Option<u64>,
     /// The report of the run, for a regression entry.
     pub run: Option<RunReport>,
+    /// True if the runs have tested nothing because the stated rule applied to no request.
+    pub has_untested_rule: bool,
+}
+
+impl RegressionTaskResult {
+    /// Returns whether it is a seed or an expectation whose runs have tested nothing.
+    pub fn is_untested(&self) -> bool {
+        is_untested(&self.item, self.has_untested_rule)
+    }
+
+    /// Returns whether it is a seed that passes because its findings were recorded.
+    pub fn is_still_flagged(&self) -> bool {
+        let verdict = self.run.as_ref().map(|run| run.verdict);
+        self.item.outcome == CheckOutcome::Passed && verdict == Some(Verdict::Flagged)
+    }
+}
+
+/// An expectation can also be unjudged for lack of seeds.
+pub(super) fn is_untested(item: &ScenarioTestResult, has_untested_rule: bool) -> bool {
+    item.outcome == CheckOutcome::NotJudged
+        && (item.kind == ScenarioTestKind::Regression || has_untested_rule)
+}
+
+/// The reason why a run would have the same result with any bug. It is displayed as a clause.
+#[derive(PartialEq, Eq, Display)]
+enum UntestedReason {
+    #[display("the step \"{action}\" did not take effect")]
+    FailedStep { action: String },
+    #[display("{RULE_WITHOUT_REQUEST}")]
+    RuleWithoutRequest,
+    #[display("{why}")]
+    Finding { why: String },
 }
 
 /// The result of a task, with the entry that `--keep` would write for it.
@@ -49,6 +82,7 @@ impl JudgedTask {
                 item,
                 seed,
                 run: None,
+                has_untested_rule: false,
             },
             kept: None,
             change: None,
@@ -92,8 +126,7 @@ impl RegressionTask {
         }
     }
 
-    /// Returns the reason why a run would have the same result with any bug, as a clause.
-    fn why_untested(&self, run: &RunReport) -> Option<String> {
+    fn why_untested(&self, run: &RunReport) -> Option<UntestedReason> {
         let mut failed = run.steps.iter().filter(|step| step.failed());
         // A finding is a result, unless a program had it before any fault.
         let has_no_fault =
@@ -102,14 +135,15 @@ impl RegressionTask {
         if (is_inconclusive || has_no_fault)
             && let Some(step) = failed.next()
         {
-            return Some(format!("the step \"{}\" did not take effect", step.action));
+            let action = step.action.to_string();
+            return Some(UntestedReason::FailedStep { action });
         }
 
         if !is_inconclusive {
             return None;
         }
         if run.has_untested_rule() {
-            return Some(RULE_WITHOUT_REQUEST.to_owned());
+            return Some(UntestedReason::RuleWithoutRequest);
         }
 
         let is_idle = |cause: &str| {
@@ -122,7 +156,9 @@ impl RegressionTask {
             .findings
             .iter()
             .find(|finding| is_idle(&finding.cause) || self.plan.programs().is_some());
-        finding.map(|finding| finding.why.clone())
+        finding.map(|finding| UntestedReason::Finding {
+            why: finding.why.clone(),
+        })
     }
 
     /// Returns the run of `seed`.
@@ -278,6 +314,7 @@ impl RegressionTask {
             // The seed without the schedule would replay a different run.
             seed: (!deciding.is_by_schedule).then_some(seed),
             run: Some(deciding.run),
+            has_untested_rule: untested == Some(UntestedReason::RuleWithoutRequest),
         };
         let mut judged = JudgedTask {
             result,
@@ -336,7 +373,10 @@ impl RegressionTask {
         if unexcused_seed.is_none() {
             excuse(&mut item);
         }
-        Ok(JudgedTask::without_run(item, violating_seed))
+
+        let mut judged = JudgedTask::without_run(item, violating_seed);
+        judged.result.has_untested_rule = tally.has_untested_rule();
+        Ok(judged)
     }
 
     fn replay(&self, outcome: CheckOutcome, seed: u64) -> Option<String> {

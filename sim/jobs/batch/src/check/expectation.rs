@@ -6,7 +6,7 @@ use rebound_sim::results::{Cause, CheckId, CheckOutcome, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict};
 
 /// The words with which a result says that its runs have not tested the stated rule.
-pub const RULE_WITHOUT_REQUEST: &str = "the stated rule applied to no request";
+pub(super) const RULE_WITHOUT_REQUEST: &str = "the stated rule applied to no request";
 
 /// Relaxes an expectation to what `seeds` seeds can decide. A sample smaller than the least default of
 /// `check` may miss a share of flagged runs, or the run with a long chain, by chance.
@@ -119,6 +119,11 @@ impl<'a> ExpectationTally<'a> {
         if self.problems.len() < Self::NAMED {
             self.problems.push(format!("seed {seed} has {what}"));
         }
+    }
+
+    /// Returns whether the stated rule has applied to no request of any run so far.
+    pub(super) fn has_untested_rule(&self) -> bool {
+        self.is_untested
     }
 
     /// Returns whether the runs so far meet the expectation.

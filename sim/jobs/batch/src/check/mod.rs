@@ -33,7 +33,6 @@ use new_seeds::NewSeedSearch;
 use selection::TaskSelection;
 
 pub use execute::RegressionTaskResult;
-pub use expectation::RULE_WITHOUT_REQUEST;
 pub(crate) use expectation::{ExpectationTally, relax_for_sample_size};
 pub use file::RegressionFile;
 pub use location::FileLocation;
@@ -248,7 +247,7 @@ pub fn check(
             warnings,
             harm_changes: harm_changes.cloned().collect(),
             smallest_clean_sample: samples::smallest_clean(&items, &judged),
-            ..CheckReport::new(judged.iter().map(|judged| judged.item.clone()).collect())
+            ..CheckReport::new(&judged)
         },
         items: items.into_iter().zip(judged).collect(),
         changes,

@@ -1,10 +1,12 @@
 //! The report of `rebound check`.
 
+use itertools::Itertools;
 use rebound_sim::results::{MODEL, ScenarioTestResult, ScenarioTestTotals};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::baseline::KeptHarmChange;
+use super::execute::{RegressionTaskResult, is_untested};
 use super::retest::RetestedSeed;
 use super::selection::SkippedFile;
 use super::versions::KeptVersionWarning;
@@ -19,6 +21,12 @@ pub struct CheckReport {
     pub model: String,
     /// Regression seeds first, then the scenarios' expectations, each in the files' order.
     pub items: Vec<ScenarioTestResult>,
+    /// The indices of the `items` that pass because their findings were recorded. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub still_flagged: Vec<usize>,
+    /// The indices of the `items` whose stated rule applied to no request. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub untested_rules: Vec<usize>,
     /// The files of which nothing was checked. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub skipped: Vec<SkippedFile>,
@@ -45,19 +53,46 @@ impl CheckReport {
     /// The value of [`CheckReport::schema`].
     pub const SCHEMA: &str = "rebound.check/1";
 
-    /// Returns the report that has only these items.
-    pub fn new(items: Vec<ScenarioTestResult>) -> CheckReport {
+    /// Returns the report that has only these results.
+    pub fn new<'r>(results: impl IntoIterator<Item = &'r RegressionTaskResult>) -> CheckReport {
+        let results = results.into_iter().collect_vec();
+        let items = results
+            .iter()
+            .map(|result| result.item.clone())
+            .collect_vec();
+        let still_flagged = results.iter().positions(|result| result.is_still_flagged());
+        let untested_rules = results.iter().positions(|result| result.has_untested_rule);
+
         CheckReport {
             schema: CheckReport::SCHEMA.to_owned(),
             model: MODEL.to_owned(),
             totals: ScenarioTestTotals::of(&items),
             items,
+            still_flagged: still_flagged.collect(),
+            untested_rules: untested_rules.collect(),
             ..CheckReport::default()
         }
     }
 
+    /// Returns whether the item at `index` is a seed or an expectation whose runs have tested nothing.
+    pub fn is_untested(&self, index: usize) -> bool {
+        is_untested(&self.items[index], self.untested_rules.contains(&index))
+    }
+
+    pub fn count_untested(&self) -> usize {
+        let indices = 0..self.items.len();
+        indices.filter(|index| self.is_untested(*index)).count()
+    }
+
     /// Adds the report of another folder.
     pub fn append(&mut self, other: CheckReport) {
+        let offset = self.items.len();
+        let shift = |index: &usize| offset + index;
+        self.still_flagged
+            .extend(other.still_flagged.iter().map(shift));
+        self.untested_rules
+            .extend(other.untested_rules.iter().map(shift));
+
         self.items.extend(other.items);
         self.totals = ScenarioTestTotals::of(&self.items);
         self.skipped.extend(other.skipped);

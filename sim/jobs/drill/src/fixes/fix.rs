@@ -4,18 +4,19 @@ use itertools::Itertools;
 use rebound_advice::rule::HarmKind;
 use rebound_sim::results::Margin;
 
+use super::fix_text::FixText;
 use super::{AdviceObstacle, ChangeInstructions, DrillAdvice, DrillRemedy};
 use crate::cause::{RestartSource, RiskCause};
 use crate::risk::{DrillRisk, RiskKind};
 
 /// Describes the fix for the first drill of `risk`, and names the drills for which it is not enough.
-pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> Option<String> {
+pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> FixText {
     let first = all.first();
     let remedy = first.and_then(DrillAdvice::recommended);
-    let mut sentences = Vec::new();
+    let mut fix = FixText::default();
     match first.zip(remedy) {
-        Some((advice, remedy)) => sentences.push(describe_remedy(advice, remedy)),
-        None => sentences.extend(describe_absence(risk, first)),
+        Some((advice, remedy)) => describe_remedy(advice, remedy, &mut fix),
+        None => fix.add_all(describe_absence(risk, first)),
     }
 
     let others = all
@@ -33,16 +34,16 @@ pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> Option<String> 
             .clone()
             .filter(|(_, own)| numbers(*own) == numbers(other));
         let drills = alike.map(|(drill, _)| drill).join(", ");
-        sentences.push(match other {
+        match other {
             Some(other) if other.is_trade_off => {
-                format!("Trade-off for {drills}: {}.", name_changes(other))
+                fix.name_changes(&format!("Trade-off for {drills}"), other);
             }
-            Some(other) => format!("For {drills}: {}.", name_changes(other)),
-            None => format!("No fix was found for {drills}."),
-        });
-        sentences.extend(other.and_then(order_warning).map(str::to_owned));
+            Some(other) => fix.name_changes(&format!("For {drills}"), other),
+            None => fix.add(&format!("No fix was found for {drills}.")),
+        }
+        fix.add_all(other.and_then(order_warning));
     }
-    (!sentences.is_empty()).then(|| sentences.join(" "))
+    fix
 }
 
 /// Returns whether the report offers a change for `risk`. A trade-off does not count, because a user
@@ -65,17 +66,13 @@ pub(super) fn exists(risk: &DrillRisk, all: &[DrillAdvice]) -> bool {
         || (all.is_empty() && has_untested_fix)
 }
 
-fn name_changes(remedy: &DrillRemedy) -> String {
-    format!("{} ({})", remedy.with, remedy.numbers())
-}
-
 /// Warns against a shortcut, if one of the changes is safe only in the order of its steps.
 fn order_warning(remedy: &DrillRemedy) -> Option<&'static str> {
     let needs_order = remedy.changes.iter().any(|change| change.needs_order);
     needs_order.then_some("Follow its steps: editing the files and restarting erases the data.")
 }
 
-fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
+fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy, fix: &mut FixText) {
     let label = if remedy.is_trade_off {
         "Trade-off"
     } else if remedy.is_partial {
@@ -85,21 +82,19 @@ fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
     } else {
         "Fix"
     };
-    let mut sentences = vec![
-        format!("{label}: {}.", name_changes(remedy)),
-        describe_effect(advice, remedy),
-    ];
-    sentences.extend(remedy.describe_without_recipe());
-    sentences.extend(order_warning(remedy).map(str::to_owned));
+    fix.name_changes(label, remedy);
+    fix.add(&describe_effect(advice, remedy));
+    fix.add_all(remedy.describe_without_recipe());
+    fix.add_all(order_warning(remedy));
 
     if remedy.is_repeated {
-        return sentences.join(" ");
+        return;
     }
 
     if remedy.is_trade_off {
         for change in &remedy.changes {
             if let ChangeInstructions::Runbook(runbook) = &change.instructions {
-                sentences.push(runbook.price.clone());
+                fix.add(&runbook.price);
             }
         }
     }
@@ -111,10 +106,9 @@ fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
         .filter(|drill| *drill != advice.drill)
         .join(", ");
     if !worse.is_empty() {
-        sentences.push(format!("It worsens {worse}."));
+        fix.add(&format!("It worsens {worse}."));
     }
-    sentences.extend(remedy.cautions.iter().cloned());
-    sentences.join(" ")
+    fix.add_all(&remedy.cautions);
 }
 
 /// States the harm that remains, and the other harm if that has grown.

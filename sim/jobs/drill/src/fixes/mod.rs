@@ -6,6 +6,7 @@
 mod change;
 mod experiment;
 mod fix;
+mod fix_text;
 mod procedure;
 mod runs;
 mod safety;

@@ -97,7 +97,9 @@ impl<'a> ReportSearch<'a> {
 
         let harms = self.risks[index].iter();
         let all: Vec<DrillAdvice> = harms.flat_map(|harm| harm.advice.clone()).collect();
-        risk.fix = fix::describe(risk, &all);
+        let fix = fix::describe(risk, &all);
+        risk.fix = (!fix.text.is_empty()).then_some(fix.text);
+        risk.fix_references = fix.references;
         risk.lacks_fix = !fix::exists(risk, &all);
         Ok(all)
     }

@@ -6,6 +6,7 @@ mod standing;
 mod words;
 
 use std::cmp::Reverse;
+use std::ops::Range;
 
 use itertools::Itertools;
 use rebound_import::defect::{DefectKind, DeploymentDefect};
@@ -79,6 +80,9 @@ pub struct DrillRisk {
     pub why: String,
     /// The change and its effect, or why no fix was found. Null if no change was tried.
     pub fix: Option<String>,
+    /// The places at which `fix` names changes, in order.
+    #[serde(skip)]
+    pub fix_references: Vec<ChangeReference>,
     /// True if the search has ended without a fix, or with only a trade-off.
     #[serde(skip)]
     pub lacks_fix: bool,
@@ -87,6 +91,15 @@ pub struct DrillRisk {
     is_rare: bool,
     #[serde(skip)]
     is_certain_mistake: bool,
+}
+
+/// The words of a fix that refer to numbered changes, such as "(changes 1 and 2)".
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChangeReference {
+    /// The bytes of the words within the fix.
+    pub place: Range<usize>,
+    /// The number of the first change that they name.
+    pub first_change: usize,
 }
 
 /// A group of risks, the most urgent first.
@@ -402,6 +415,7 @@ impl DrillRisk {
             title,
             why,
             fix: None,
+            fix_references: Vec::new(),
             lacks_fix: false,
             is_rare: false,
             is_certain_mistake: false,

@@ -105,11 +105,11 @@ fn assemble(
         seeds.push(seed);
     }
 
-    let results = items.iter().map(|(_, result)| result.item.clone());
+    let results = items.iter().map(|(_, result)| result);
     RegressionCheckResults {
         report: CheckReport {
             retested: seeds,
-            ..CheckReport::new(results.collect())
+            ..CheckReport::new(results)
         },
         changes: vec![None; items.len()],
         items,

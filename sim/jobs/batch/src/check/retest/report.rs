@@ -122,6 +122,7 @@ impl RetestedSeed {
             item,
             seed,
             run: None,
+            has_untested_rule: false,
         }
     }
 

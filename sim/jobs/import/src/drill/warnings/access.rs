@@ -37,6 +37,16 @@ const SENTINEL_TO_SENTINEL: PeerLogin = PeerLogin {
     consequence: "it gets no vote from there",
 };
 
+/// The reason why one process cannot work with another.
+struct AccessFailure {
+    problem: String,
+    fix: String,
+    /// The settings that `fix` changes.
+    changes: Vec<&'static str>,
+    /// A further setting that contributes to the failure.
+    blames: Option<&'static str>,
+}
+
 /// A node or a Sentinel with its `server_config`.
 struct ConfiguredProcess {
     name: String,
@@ -137,7 +147,7 @@ pub(crate) fn warnings(plan: &Plan) -> Vec<ImportWarning> {
                 .cartesian_product(senders)
                 .filter(|(to, from)| to.name != from.name);
             let found = pairs.find_map(|(to, from)| Some((from, to, check(&login, from, to)?)));
-            let Some((from, to, (problem, mut fix))) = found else {
+            let Some((from, to, mut failure)) = found else {
                 continue;
             };
 
@@ -146,9 +156,12 @@ pub(crate) fn warnings(plan: &Plan) -> Vec<ImportWarning> {
                 .iter()
                 .map(|target| &target.access.required_password);
             let setting = login.password_setting;
-            if fix.contains(setting) && !passwords.all_equal() {
-                fix = format!("Give all of them the same requirepass, and set `{setting}` to it");
+            if failure.changes.contains(&setting) && !passwords.all_equal() {
+                failure.fix =
+                    format!("Give all of them the same requirepass, and set `{setting}` to it");
+                failure.changes = vec!["requirepass", setting];
             }
+
             let is_primary = plan
                 .nodes
                 .iter()
@@ -158,8 +171,12 @@ pub(crate) fn warnings(plan: &Plan) -> Vec<ImportWarning> {
             } else {
                 String::new()
             };
+            let AccessFailure { problem, fix, .. } = &failure;
             let text = format!("{problem}, so {}{time}. {fix}.", login.consequence);
-            let warning = ImportWarning::of_defect(DefectKind::Access, text);
+
+            let mut warning = ImportWarning::of_defect(DefectKind::Access, text);
+            warning.covered_settings = failure.changes;
+            warning.covered_settings.extend(failure.blames);
             warnings.push(warning.about(&from.name).about(&to.name));
         }
     }
@@ -187,7 +204,7 @@ impl PeerLogin {
         &self,
         from: &ConfiguredProcess,
         to: &ConfiguredProcess,
-    ) -> Option<(String, String)> {
+    ) -> Option<AccessFailure> {
         let sender = &from.name;
         let target = &to.name;
         let setting = self.password_setting;
@@ -213,13 +230,15 @@ impl PeerLogin {
             if is_open && self.commands != REPLICA_COMMANDS {
                 return None;
             }
-            return Some((
-                format!("{sender} logs in as {name}, who is missing or off on {target}"),
-                format!(
+            return Some(AccessFailure {
+                problem: format!("{sender} logs in as {name}, who is missing or off on {target}"),
+                fix: format!(
                     "Enable that user there, or name another with `{}` and `{setting}`",
                     self.user_setting
                 ),
-            ));
+                changes: vec![self.user_setting, setting],
+                blames: None,
+            });
         };
 
         let mut missing: Vec<_> = self
@@ -236,28 +255,38 @@ impl PeerLogin {
         }
 
         Some(match (password, user.needs_password()) {
-            (None, true) => (
-                format!("{sender} has no `{setting}`, but {target} requires a password"),
-                format!("Add `{setting}` with that password to every file that lacks it"),
-            ),
-            (Some(password), true) if !user.has_password(password) => (
-                format!("The password that {sender} sends is not that of {target}"),
-                format!(
-                    "Set `{setting}` to {}",
-                    named.map_or("its requirepass".to_owned(), |_| format!(
-                        "the password of {name}"
-                    ))
-                ),
-            ),
-            (Some(_), false) if named.is_none() && self.commands == REPLICA_COMMANDS => (
-                format!("{sender} has `{setting}`, but {target} has no password and refuses AUTH"),
-                "Set the same requirepass on every server".to_owned(),
-            ),
+            (None, true) => AccessFailure {
+                problem: format!("{sender} has no `{setting}`, but {target} requires a password"),
+                fix: format!("Add `{setting}` with that password to every file that lacks it"),
+                changes: vec![setting],
+                blames: None,
+            },
+            (Some(password), true) if !user.has_password(password) => AccessFailure {
+                problem: format!("The password that {sender} sends is not that of {target}"),
+                fix: match named {
+                    Some(_) => format!("Set `{setting}` to the password of {name}"),
+                    None => format!("Set `{setting}` to its requirepass"),
+                },
+                changes: vec![setting],
+                blames: named.is_none().then_some("requirepass"),
+            },
+            (Some(_), false) if named.is_none() && self.commands == REPLICA_COMMANDS => {
+                AccessFailure {
+                    problem: format!(
+                        "{sender} has `{setting}`, but {target} has no password and refuses AUTH"
+                    ),
+                    fix: "Set the same requirepass on every server".to_owned(),
+                    changes: vec!["requirepass"],
+                    blames: Some(setting),
+                }
+            }
             _ if missing.is_empty() => return None,
-            _ => (
-                format!("{sender} logs in to {target} as {name}, who lacks permissions"),
-                format!("Add {} to that user", missing.join(" ")),
-            ),
+            _ => AccessFailure {
+                problem: format!("{sender} logs in to {target} as {name}, who lacks permissions"),
+                fix: format!("Add {} to that user", missing.join(" ")),
+                changes: Vec::new(),
+                blames: None,
+            },
         })
     }
 
@@ -266,7 +295,7 @@ impl PeerLogin {
         &self,
         from: &ConfiguredProcess,
         to: &ConfiguredProcess,
-    ) -> Option<(String, String)> {
+    ) -> Option<AccessFailure> {
         let commands = self
             .commands
             .iter()
@@ -301,12 +330,14 @@ impl PeerLogin {
         } else {
             ""
         };
-        Some((
-            format!(
+        Some(AccessFailure {
+            problem: format!(
                 "{} does not have {names} under the name that {} sends",
                 to.name, from.name
             ),
-            format!("Remove that rename-command{alternative}"),
-        ))
+            fix: format!("Remove that rename-command{alternative}"),
+            changes: vec!["rename-command"],
+            blames: None,
+        })
     }
 }

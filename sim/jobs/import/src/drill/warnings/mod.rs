@@ -33,13 +33,8 @@ pub(crate) fn add_unfit_successors(
     unfit: &mut Vec<ImportWarning>,
 ) {
     unfit.retain(|difference| {
-        let is_reported = |other: &ImportWarning| {
-            other.defect == Some(DefectKind::Access)
-                && difference
-                    .setting
-                    .is_some_and(|name| other.text.contains(name))
-        };
-        difference.setting == Some("user") || !warnings.iter().any(is_reported)
+        let mut covered = warnings.iter().flat_map(|other| &other.covered_settings);
+        !covered.any(|name| difference.setting == Some(name))
     });
     warnings.append(unfit);
 

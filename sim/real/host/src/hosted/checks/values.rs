@@ -63,6 +63,8 @@ struct ValuePart {
     name: String,
     value: String,
     expiry: Expiry,
+    /// True for a stream's consumer that has no pending entries, and for its attributes.
+    is_of_idle_consumer: bool,
 }
 
 impl ValuePart {
@@ -92,6 +94,12 @@ fn text(reply: &Resp) -> String {
         Resp::Nil => "nil".to_owned(),
         Resp::Array(items) => items.iter().map(text).collect::<Vec<_>>().join(" "),
     }
+}
+
+/// Returns whether the `fields` of a consumer in `XINFO STREAM FULL` count no pending entry.
+fn has_no_pending_entries(fields: &[Resp]) -> bool {
+    let mut pairs = fields.chunks_exact(2);
+    pairs.any(|pair| text(&pair[0]) == "pel-count" && text(&pair[1]) == "0")
 }
 
 impl ValueParts {
@@ -157,6 +165,7 @@ impl ValueParts {
             name,
             value,
             expiry: Expiry::Never,
+            is_of_idle_consumer: false,
         });
     }
 
@@ -176,8 +185,15 @@ impl ValueParts {
                         let quoted_name = quoted(&field(child, "name").unwrap_or_default());
                         let child_name =
                             format!("{} {quoted_name}{owner}", name.trim_end_matches('s'));
+                        let first_part = self.parts.len();
                         self.add(&child_name, String::new(), String::new());
                         self.add_stream_attributes(child, &format!(" of {child_name}"));
+
+                        if name == "consumers" && has_no_pending_entries(child) {
+                            for part in &mut self.parts[first_part..] {
+                                part.is_of_idle_consumer = true;
+                            }
+                        }
                     }
                 }
                 "pending" => {
@@ -222,14 +238,7 @@ impl ValueParts {
 
     /// Returns a stream without the consumers that have no pending entries.
     pub(super) fn without_idle_consumers(mut self) -> ValueParts {
-        let zeros = self.parts.iter().filter(|part| part.value == "0");
-        let idle: Vec<String> = zeros
-            .filter_map(|part| part.noun.strip_prefix("pel-count of "))
-            .filter(|owner| owner.starts_with("consumer "))
-            .map(str::to_owned)
-            .collect();
-        self.parts
-            .retain(|part| !idle.iter().any(|consumer| part.noun.ends_with(consumer)));
+        self.parts.retain(|part| !part.is_of_idle_consumer);
         self
     }
 
