@@ -136,4 +136,13 @@ fn check_says_that_a_passing_seed_is_still_flagged() {
         text.contains("Still flagged, as recorded: 1 seed."),
         "{text}"
     );
+
+    // A stored result has that fact in a field, so its page does not depend on the item's wording.
+    let (_, mut report) = lab.json(&["check", "s.json"]);
+    assert_eq!(report["still_flagged"], json!([0]));
+    report["items"][0]["found"] = json!("reworded");
+    lab.write("check.json", &report.to_string());
+    lab.run(&["report", "check.json", "--out", "check.html"]);
+    let page = lab.read("check.html");
+    assert!(page.contains("Still flagged, as recorded: 1 seed."));
 }

@@ -358,8 +358,8 @@ class Deployment:
             self.case.sentinel_settings.items() <= shown.items() for shown in of_sentinels
         )
 
-    def unintended_settings(self) -> list[str]:
-        """Restarts each process, and returns the settings with which it should not have started."""
+    def check_restarts(self) -> list[str]:
+        """Restarts each process, and returns a broken promise for each setting that is then wrong."""
         found = []
         for process in self.sentinels + self.nodes:
             process.restart()
@@ -368,7 +368,7 @@ class Deployment:
             intended = self.first_settings[process] | changed
             intended |= {alias: changed[name] for alias, name in former_names(changed).items() if alias in shown}
             found += [
-                f"{process.folder.name} restarts with {name} {value}, not {shown.get(name)}"
+                f"{process.folder.name} restarts with {name} {value} instead of {shown.get(name)}"
                 for name, value in intended.items()
                 if shown.get(name) != value
             ]
@@ -421,7 +421,7 @@ def problems_of(case: RunbookCase, deployment: Deployment, harm: dict[str, Any])
     else:
         holds["the steps end"] = harm["stopped_at"] is None
         holds["the settings last"] = deployment.has_settings()
-        holds |= dict.fromkeys(deployment.unintended_settings(), False)
+        holds |= dict.fromkeys(deployment.check_restarts(), False)
     if is_undisturbed:
         holds["each process restarts at most once"] = restarts <= 1
         holds["the pause is as stated"] = harm["outage"] <= STATED_PAUSE
