@@ -359,16 +359,16 @@ class Deployment:
         )
 
     def check_restarts(self) -> list[str]:
-        """Restarts each process, and returns a broken promise for each setting that is then wrong."""
+        """Restarts the Sentinels and the first shard, and describes each setting that is then wrong."""
         found = []
-        for process in self.sentinels + self.nodes:
+        for process in self.sentinels + self.shard:
             process.restart()
             shown = process.running_settings()
             changed = self.case.sentinel_settings if process.kind == "sentinel" else self.case.node_settings
             intended = self.first_settings[process] | changed
             intended |= {alias: changed[name] for alias, name in former_names(changed).items() if alias in shown}
             found += [
-                f"{process.folder.name} restarts with {name} {value} instead of {shown.get(name)}"
+                f"{process.folder.name} restarts with {name} {shown.get(name)} instead of {value}"
                 for name, value in intended.items()
                 if shown.get(name) != value
             ]

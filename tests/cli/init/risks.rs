@@ -319,6 +319,20 @@ fn two_deployments_do_not_share_their_file_of_changes() {
 }
 
 #[test]
+fn a_fix_on_the_page_links_to_the_section_of_its_change() {
+    let lab = lab();
+    lab.write("shop", "appendonly no\n");
+    let options = "--mode standalone --replicas 0 --drill quick-restart --seeds 1";
+    drill(&lab, &format!("shop {options} --html page.html"));
+
+    let page = lab.read("page.html");
+    let (before, _) = page.split_once("\">(change 1)</a>. ").unwrap();
+    let (_, anchor) = before.rsplit_once("href=\"#").unwrap();
+    assert!(anchor.starts_with("change-1-"), "{anchor}");
+    assert!(page.contains(&format!("id=\"{anchor}\"")), "{anchor}");
+}
+
+#[test]
 fn the_steps_are_printed_if_they_cannot_be_saved() {
     let lab = lab();
     lab.write("rebound-drill", "My notes\n");

@@ -536,4 +536,21 @@ mod tests {
         let library = json!([["library_name", "l", "library_code", "x"]]);
         assert!(found(0, json!([]), library).starts_with("the function library"));
     }
+
+    #[test]
+    fn only_consumers_without_pending_entries_are_idle() {
+        let stream = |consumers: Value| {
+            let group = json!(["name", "g", "pel-count", 0, "consumers", consumers]);
+            let reply = json!(["entries", [], "groups", [group]]);
+            ValueParts::parse("stream", &resp(&reply), true).without_idle_consumers()
+        };
+        let difference = |pending: i64| {
+            let consumer = json!(["name", "c", "pel-count", pending, "pending", []]);
+            ValueParts::first_difference(&[stream(json!([consumer])), stream(json!([]))], [NOW; 2])
+        };
+
+        assert_eq!(difference(0), None);
+        let [with, _] = difference(1).unwrap();
+        assert_eq!(with, r#"with consumer "c" of group "g""#);
+    }
 }
