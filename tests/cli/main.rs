@@ -43,6 +43,7 @@ mod mistakes;
 mod mutants;
 mod names;
 mod omitted_fields;
+mod openings;
 mod output_paths;
 mod outputs;
 mod overwriting;
@@ -61,6 +62,7 @@ mod rows;
 mod samples;
 #[path = "../sampling/mod.rs"]
 mod sampling;
+mod sarif_text;
 mod scenario_secrets;
 mod serve;
 mod shards;
