@@ -7,11 +7,10 @@ use rebound_server::valkey::{
 };
 
 /// The outcome of a command.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 #[repr(u8)] // An explicit tag is faster to read than a niche.
 pub enum CommandOutcome {
     /// The command succeeded.
-    #[default]
     Served,
     /// An error reply reached the application.
     Error(ErrorKind),

@@ -9,7 +9,7 @@ use rebound_server::valkey::{
 };
 
 /// A client's index in its scenario.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ClientId(pub u32);
 
 hashed!(struct ClientId(number));

@@ -48,7 +48,6 @@ struct HarnessNode {
 }
 
 /// A set of model servers, with their links and clients, that the caller steps by hand.
-#[derive(Default)]
 pub struct Harness {
     /// The current virtual time.
     pub now: Time,
@@ -86,7 +85,6 @@ pub struct Harness {
 }
 
 /// A linear congruential generator, so that every test sees the same random choices.
-#[derive(Default)]
 struct FixedSeedRng(u64);
 
 impl RandomSource for FixedSeedRng {
@@ -158,10 +156,26 @@ impl Harness {
         });
 
         Harness {
+            now: Time::ZERO,
             nodes: nodes.collect(),
+            links: Vec::new(),
+            connections: Vec::new(),
+            by_slot: BTreeMap::new(),
+            readable: Vec::new(),
             addresses,
+            payloads: MessagePayloadStore::default(),
+            topologies: ClusterSlotsReplies::default(),
             random: FixedSeedRng(1),
-            ..Harness::default()
+            bus: bus::HarnessClusterBus::default(),
+            held_directions: Vec::new(),
+            delays: BTreeMap::new(),
+            refusing_nodes: Vec::new(),
+            resetting_nodes: Vec::new(),
+            early: Vec::new(),
+            writes: 0,
+            handshake: Vec::new(),
+            wire: Vec::new(),
+            events: Vec::new(),
         }
     }
 

@@ -111,7 +111,7 @@ impl BisectReport {
 }
 
 /// The runs of one behaviour.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BisectedVersion {
     /// Its name. A version with one rule of another has one such as `8.0.1 with capa of 7.2.7`.
@@ -164,11 +164,15 @@ impl BisectedVersion {
         let seeds = &options.seeds;
         let mut row = BisectedVersion {
             version: version.name.to_owned(),
+            runs: 0,
+            altered: 0,
+            inconclusive: 0,
+            harm_changes: Vec::new(),
+            replaced_by: None,
             command: format!(
                 "rebound sweep {scenario} --seeds {seeds} {}",
                 version.options()
             ),
-            ..BisectedVersion::default()
         };
 
         let mut pairs = PairedHarm::default();

@@ -61,7 +61,7 @@ impl<'a> From<&'a DrillOutcome> for PrintedDrillOutcome<'a> {
 }
 
 /// The result of one drill.
-#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
 pub struct DrillOutcome {
     /// The value of `--drill` that selects it.
     pub drill: String,
@@ -259,10 +259,21 @@ impl DrillOutcome {
         DrillOutcome {
             drill: drill.name().to_owned(),
             failover: drill,
+            description: None,
             verdict: result.map(TrialResult::verdict),
             judgement: result.map(RowJudgement::without_run),
             reason: Some(reason.to_owned()),
-            ..DrillOutcome::default()
+            figures: None,
+            causes: DrillCauses::default(),
+            unavoidable: UnavoidableHarm::default(),
+            sample: DrillSample::default(),
+            notes: Vec::new(),
+            evidence: Vec::new(),
+            library_dependence: None,
+            worse_case: None,
+            lacks_baseline: false,
+            changes: Vec::new(),
+            harm_changes: Vec::new(),
         }
     }
 

@@ -156,7 +156,7 @@ pub struct RawClientReplyOrPush {
 }
 
 /// A probe: a recorded connection whose client follows no redirects.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordedRawClient {
     /// The client's name.
     pub who: String,
@@ -351,7 +351,13 @@ impl RecordedRawClient {
             who: who.to_owned(),
             node,
             opened_at,
-            ..RecordedRawClient::default()
+            requests: Vec::new(),
+            received: Vec::new(),
+            closed: None,
+            left: None,
+            skipped: Vec::new(),
+            cut_short: None,
+            duplicated_messages: 0,
         }
     }
 

@@ -83,7 +83,7 @@ impl LibraryRequestKind {
 }
 
 /// A client: one application process with its library.
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 #[repr(C)] // The fast path's fields come first: see `FAST_PATH_BYTES`.
 pub struct Client {
     id: ClientId,
@@ -212,11 +212,30 @@ impl Client {
         Client {
             id,
             primary: Addr(0),
+            fast_path: None,
+            known_epoch: None,
+            draining: false,
+            issued_commands: 0,
+            renewal_commands: 0,
+            subscriptions: Vec::new(),
+            open: 0,
             in_flight: Vec::with_capacity(1),
             free_commands: Vec::with_capacity(4),
+            batches: BatchTable::default(),
+            command_index: CommandToBatchIndex::default(),
+            conns: ConnPool::default(),
+            outages: Vec::new(),
+            breakers: Vec::new(),
+            pending_switch: None,
+            probe: PrimaryLookupState::default(),
+            sentinels: SentinelDiscovery::default(),
+            topology: None,
             workers: Vec::with_capacity(1),
+            worker_timers: WorkerTimers::default(),
             arrival: Time::NEVER,
-            ..Client::default()
+            backlog: VecDeque::new(),
+            redirectors: RedirectingNodesSpillSet::default(),
+            wake_ups: PendingWakeUps::default(),
         }
     }
 

@@ -14,10 +14,9 @@ use rebound_engine::{DefaultChoice, Duration, Time};
 use rebound_server::valkey::{Addr, Command, Reply};
 
 /// The progress of a refresh.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 enum TopologyRefreshState {
     /// No refresh is running.
-    #[default]
     None,
     /// Waiting for a connection, which has its own timeout.
     Connecting,
@@ -30,7 +29,7 @@ enum TopologyRefreshState {
 }
 
 /// A cluster client's slot map and the state of its refresh.
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct TopologyState {
     pub slots: SlotCache,
     query: TopologyRefreshState,
@@ -59,6 +58,25 @@ pub(super) struct TopologyState {
 }
 
 impl TopologyState {
+    pub(super) fn new() -> TopologyState {
+        TopologyState {
+            slots: SlotCache::default(),
+            query: TopologyRefreshState::None,
+            addr: Addr(0),
+            is_inline: false,
+            seed: Addr(0),
+            failed_queries: 0,
+            rounds: 0,
+            deadline: Time::NEVER,
+            began: None,
+            refresh_at: Time::NEVER,
+            counted_events: 0,
+            silent_node: None,
+            forgotten_nodes: Vec::new(),
+            parts: Vec::new(),
+        }
+    }
+
     pub(super) fn clear(&mut self, seed: Addr) {
         self.slots.clear(seed);
         self.is_inline = false;
@@ -131,7 +149,9 @@ impl Client {
     /// Starts a cluster client by querying its seed node.
     pub(super) fn join_cluster(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
         let seed = self.primary;
-        let topology = self.topology.get_or_insert_default();
+        let topology = self
+            .topology
+            .get_or_insert_with(|| Box::new(TopologyState::new()));
         topology.clear(seed);
         if !has_no_map(spec) {
             self.start_refresh(spec, ctx, Some(seed));

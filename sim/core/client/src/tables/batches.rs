@@ -27,9 +27,8 @@ pub(crate) enum AfterBackoffAction {
 }
 
 /// The state of a batch.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum BatchState {
-    #[default]
     Free,
     /// A transient state between two others, within one input.
     Idle,
@@ -54,7 +53,7 @@ pub(crate) enum BatchWaitReason {
 }
 
 /// Commands that are sent together.
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct CommandBatch {
     pub state: BatchState,
     /// Indexes into the command table. The members before `first` have completed.
@@ -183,8 +182,30 @@ impl BatchTable {
     pub(crate) fn take(&mut self, class: ConnectionPurpose, addr: Addr, now: Time) -> u16 {
         let index = self.free.pop().unwrap_or_else(|| {
             self.table.push(CommandBatch {
+                state: BatchState::Free,
+                members: Vec::new(),
+                first: 0,
+                class,
+                transaction: false,
+                each: true,
+                pipelined: false,
+                addr,
+                slot: 0,
+                received: 0,
+                expected: 0,
+                inner_redirect: None,
+                redirected: false,
+                asking: false,
+                deadline: Time::NEVER,
+                issued_at: now,
+                redirects: 0,
+                ignored_redirects: 0,
+                dial_failures: 0,
+                resends: 0,
+                error_retries: 0,
+                application_retries: 0,
                 cause: CommandOutcome::Disconnected,
-                ..CommandBatch::default()
+                neighbours: ExcludedFromHash::default(),
             });
             self.table.len() as u16 - 1
         });

@@ -11,10 +11,9 @@ use rebound_server::valkey::{Addr, CommandKind};
 const MAX_LINEAR_SCAN: usize = 16;
 
 /// The purpose of a connection.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum ConnectionPurpose {
     /// Carries the commands of all workers, pipelined.
-    #[default]
     Shared,
     /// Carries one blocking command at a time.
     Blocking,
@@ -45,9 +44,8 @@ impl ConnectionPurpose {
 }
 
 /// The state of a connection.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum ConnState {
-    #[default]
     Free,
     Dialling,
     /// Waits for this many replies to the handshake.
@@ -56,7 +54,7 @@ pub(crate) enum ConnState {
 }
 
 /// An entry of the connection table.
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub(crate) struct PooledConn {
     pub state: ConnState,
     pub class: ConnectionPurpose,
@@ -267,7 +265,25 @@ impl ConnPool {
 
     pub(crate) fn open(&mut self, class: ConnectionPurpose, addr: Addr, deadline: Time) -> u32 {
         let slot = self.free.pop().unwrap_or_else(|| {
-            self.table.push(PooledConn::default());
+            self.table.push(PooledConn {
+                state: ConnState::Free,
+                class,
+                addr,
+                node: addr,
+                generation: 0,
+                load: 0,
+                latest: ExcludedFromHash(None),
+                number: ExcludedFromHash(0),
+                in_transaction: false,
+                dirty: false,
+                abandoned: false,
+                probe: false,
+                asks_topology: false,
+                asks_also: false,
+                deadline,
+                first_timeout: None,
+                waiting_batches: VecDeque::new(),
+            });
             self.table.len() as u32 - 1
         });
 

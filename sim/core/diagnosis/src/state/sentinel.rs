@@ -25,7 +25,7 @@ pub(crate) enum SentinelStall {
 }
 
 /// The state of one Sentinel.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct SentinelState {
     /// `true` while it has no process.
     pub is_dead: bool,
@@ -71,11 +71,22 @@ impl SentinelState {
         };
 
         let state = SentinelState {
+            is_dead: false,
             is_running: true,
+            frozen_since: None,
             primary,
             monitored: primary,
+            relisted: None,
+            replicas: BTreeSet::new(),
+            sdown_nodes: BTreeSet::new(),
+            primary_down_at: Time::ZERO,
+            has_odown: false,
+            is_in_tilt: false,
+            stall: None,
             peers,
-            ..SentinelState::default()
+            replaced_peers: 0,
+            vote: None,
+            attempt: None,
         };
         plan.sentinels().map(|_| state.clone()).collect()
     }

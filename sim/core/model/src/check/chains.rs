@@ -62,7 +62,6 @@ fn find_chain(chains: &VecDeque<RedirectChain>, command: u32) -> Result<usize, u
 }
 
 /// The redirect chains of all open commands.
-#[derive(Default)]
 pub(super) struct RedirectChains {
     max_hops: u32,
     real_clients: Option<Arc<dyn RecordedClients>>,
@@ -87,8 +86,11 @@ impl RedirectChains {
             max_hops: plan.checks.bounce.max_hops,
             real_clients: plan.visit.clone(),
             open_chains: (0..clients).map(|_| VecDeque::new()).collect(),
+            redirects: 0,
+            last_ended: None,
+            spare: Vec::new(),
             flagged_clients: vec![false; clients],
-            ..RedirectChains::default()
+            bounces: BounceCounts::default(),
         }
     }
 

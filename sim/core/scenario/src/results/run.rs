@@ -25,7 +25,6 @@ pub const MODEL: &str = "23";
     Copy,
     Clone,
     Debug,
-    Default,
     PartialEq,
     Eq,
     PartialOrd,
@@ -43,7 +42,6 @@ pub enum Verdict {
     /// At least one finding.
     Flagged,
     /// No finding, but a step did not take effect, a budget ran out or the model lacks something.
-    #[default]
     Inconclusive,
 }
 

@@ -91,7 +91,7 @@ impl Default for SentinelConfig {
 }
 
 /// The state machine of one Sentinel process.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Sentinel {
     id: SentinelId,
     config: SentinelConfig,
@@ -143,11 +143,21 @@ impl Sentinel {
             keeps_stale_down_reports: config.release.keeps_stale_down_reports(),
             initial: (config.clone(), config.release.keeps_stale_down_reports()),
             monitors: true,
+            moved_replicas: BTreeMap::new(),
             config,
             configured_primary: primary,
             known_instances: known.into_iter().collect(),
             primary,
-            ..Sentinel::default()
+            config_epoch: 0,
+            epoch: 0,
+            vote: SentinelVoteState::default(),
+            instances: Vec::new(),
+            order: Vec::new(),
+            objectively_down: false,
+            failover: SentinelFailoverProgress::default(),
+            tilt: None,
+            ticked_at: Time::ZERO,
+            subscribers: ClientsByKeyOrChannel::default(),
         };
         sentinel.reset();
         sentinel

@@ -5,13 +5,13 @@ use std::net::Ipv6Addr;
 use rebound_engine::hashed;
 
 /// An index into the [`AddressBook`].
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Addr(pub u16);
 
 hashed!(struct Addr(number));
 
 /// The index of a node in the scenario.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u16);
 
 hashed!(struct NodeId(number));

@@ -42,7 +42,7 @@ pub struct RegressionFile {
 }
 
 /// A pinned run, with the data that reproduces its findings under a later model version.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct RegressionEntry {
     /// The scenario's path, relative to the regression file, or the name of a built-in scenario.
@@ -241,12 +241,26 @@ impl RegressionEntry {
                 .servers
                 .map_or(&*run.version, |_| REAL_SERVERS)
                 .to_owned(),
+            scenario_version: None,
             programs: subject.program_groups.clone(),
             scripts: subject.scripts(),
+            architecture: Architecture::default(),
             seed: run.seed.clone(),
             verdict: run.verdict,
+            findings: Vec::new(),
+            crashes: BTreeSet::new(),
+            identities: BTreeSet::new(),
+            harm: None,
+            further_runs: None,
             symptom: symptom.map(|name| PinnedSymptom::measure(name, plan, run)),
-            ..RegressionEntry::default()
+            test: None,
+            test_harm: None,
+            on_redis: false,
+            trace_hash: String::new(),
+            note: String::new(),
+            model: None,
+            schedule: None,
+            schedule_file: None,
         };
         entry.kept(plan, run)
     }

@@ -10,7 +10,7 @@ use super::selection::SkippedFile;
 use super::versions::KeptVersionWarning;
 
 /// The result of `rebound check --format json`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CheckReport {
     /// Always `rebound.check/1`.
@@ -52,7 +52,12 @@ impl CheckReport {
             model: MODEL.to_owned(),
             totals: ScenarioTestTotals::of(&items),
             items,
-            ..CheckReport::default()
+            skipped: Vec::new(),
+            warnings: Vec::new(),
+            harm_changes: Vec::new(),
+            retested: Vec::new(),
+            next: Vec::new(),
+            smallest_clean_sample: None,
         }
     }
 

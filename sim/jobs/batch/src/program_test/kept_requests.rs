@@ -58,13 +58,21 @@ fn finding(
 ) -> TestFinding {
     TestFinding {
         check: check.to_owned(),
+        cause: String::new(),
+        subject: String::new(),
+        request_kind: String::new(),
         is_doubt: remark.result != TrialResult::Failed,
+        request: String::new(),
         why: remark.why.clone(),
+        summary: None,
         remedies: remedies.to_vec(),
+        diagnosis: None,
+        placed_at: String::new(),
         stage: RequestStage::BeforeExecution,
         scenario: report.scenario.clone(),
+        trace: None,
         file: report.file.clone(),
         replay: report.replay.clone(),
-        ..TestFinding::default()
+        keep: String::new(),
     }
 }

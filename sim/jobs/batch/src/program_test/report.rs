@@ -187,7 +187,7 @@ impl TestedProgram {
 }
 
 /// The results of one program in all combinations of one failover.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct FailoverResult {
     /// The failover.
     pub failover: FailoverKind,
@@ -295,7 +295,7 @@ pub struct TestDiagnosis {
 }
 
 /// A finding or an exceeded limit, with the run that shows it.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
     /// The name of the check, `stopped-early`, `unfinished`, `paused`, `no-failover`, `outage`,

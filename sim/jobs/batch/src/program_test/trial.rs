@@ -40,7 +40,7 @@ const MAX_OUTAGES: usize = 4;
 const MAX_MESSAGES: usize = 5;
 
 /// The result of one combination.
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct CombinationResult {
     pub program: usize,
     pub failover: FailoverKind,
@@ -193,6 +193,10 @@ impl Combination<'_> {
             check: reason.kind().name().to_owned(),
             cause: reason.cause().to_owned(),
             is_doubt: remark.result == TrialResult::Inconclusive,
+            subject: String::new(),
+            request_kind: String::new(),
+            remedies: Vec::new(),
+            diagnosis: None,
             request: reason.request().unwrap_or(&self.kind.pattern).to_owned(),
             why,
             summary,
@@ -206,7 +210,6 @@ impl Combination<'_> {
             scenario: scenario.clone(),
             trace,
             file: case.plan.path.clone(),
-            ..TestFinding::default()
         })
     }
 
@@ -451,9 +454,20 @@ impl Combination<'_> {
         let mut result = CombinationResult {
             program: self.program,
             failover,
+            figures: None,
+            harm: None,
+            failures: Vec::new(),
+            doubts: Vec::new(),
+            not_judged: None,
+            harms: Vec::new(),
+            unjudged_repeats: Vec::new(),
+            new_output: Vec::new(),
             scenario: Some(scenario.clone()),
+            trace: None,
+            execution: None,
             files: self.opened_files(options, &[]),
-            ..CombinationResult::default()
+            profile: None,
+            mixed_transports: None,
         };
 
         let doubt = |check: CheckId, why, trace| {

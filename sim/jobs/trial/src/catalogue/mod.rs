@@ -49,7 +49,6 @@ pub(crate) const OTHER_PRIMARY: &str = "request/other-primary";
     Copy,
     Clone,
     Debug,
-    Default,
     PartialEq,
     Eq,
     Serialize,
@@ -61,7 +60,6 @@ pub(crate) const OTHER_PRIMARY: &str = "request/other-primary";
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum FailoverKind {
-    #[default]
     Planned,
     PlannedFailover,
     PlannedReadonly,

@@ -31,7 +31,7 @@ const SEARCH_PATH_VARIABLES: [&str; 9] = [
 const LOCAL_VARIABLES: [&str; 7] = ["HOME", "HOSTNAME", "OLDPWD", "PWD", "SHLVL", "TMPDIR", "_"];
 
 /// A program with its arguments, environment and working directory.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct ProgramCommand {
     /// An absolute path, or one that is relative to `directory`.
     pub(super) executable: PathBuf,
@@ -110,9 +110,14 @@ impl ProgramCommand {
         ProgramCommand {
             executable: "/bin/sh".into(),
             arguments: shell.into_iter().chain(words.map(OsString::from)).collect(),
+            search_paths: BTreeMap::new(),
+            inherited: None,
             variables,
+            plain_variables: BTreeMap::new(),
             directory: "/".into(),
-            ..ProgramCommand::default()
+            home: None,
+            hash: String::new(),
+            listener: None,
         }
     }
 

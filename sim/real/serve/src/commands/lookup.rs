@@ -8,9 +8,8 @@ use super::{CommandCall, CommandError};
 use crate::resp::Arg;
 
 /// The kind of server.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ServerKind {
-    #[default]
     Node,
     Sentinel,
 }

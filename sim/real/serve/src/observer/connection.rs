@@ -16,7 +16,7 @@ use crate::resp::Arg;
 use crate::resp::tokens::{RespToken, summarize};
 
 /// A real client's connection, or its attempt at one.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct ObservedConnection {
     /// The address that the client dialled.
     pub address: Addr,
@@ -146,9 +146,19 @@ impl TrafficObserver {
             server_kind,
             program,
             process,
+            node: None,
+            identity: DeclaredIdentity::default(),
+            is_readonly: false,
+            settings: Vec::new(),
             opened_at: self.now,
+            connected_at: None,
+            failure: None,
+            closed: None,
             held_until: Time::NEVER,
-            ..ObservedConnection::default()
+            waits: ConnectionWaits::default(),
+            keepalive: None,
+            requests: 0,
+            redirects: 0,
         });
         let number = self.connections.len() as u32 - 1;
         self.note_output(number);

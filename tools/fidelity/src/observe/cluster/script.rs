@@ -12,7 +12,6 @@ use crate::recording::error::RecordingError;
 use crate::recording::{RecordedEvent, RecordingFileLine, end_time, paired_time};
 
 /// The script of a cluster recording.
-#[derive(Default)]
 pub struct RecordedClusterScenario {
     /// The time of the first action, in milliseconds since the start of the recording.
     pub begins: Millis,
@@ -72,11 +71,16 @@ impl RecordedClusterScenario {
         let lasts = end_time(recording).unwrap_or(0.0) - begins;
         let mut script = RecordedClusterScenario {
             begins,
+            skipped: Vec::new(),
             is_complete: true,
+            nodes: Vec::new(),
+            timeline: Vec::new(),
+            delays: Vec::new(),
+            clients: Vec::new(),
+            config: Value::Null,
             // Valkey's default `cluster-node-timeout`, unless a `config` line states another.
             timeout: 15_000.0,
             duration: lasts,
-            ..RecordedClusterScenario::default()
         };
 
         for (index, line) in recording.iter().enumerate() {

@@ -40,7 +40,6 @@ const READ_ONLY_SUBCOMMANDS: [&str; 10] = [
 ];
 
 /// The script of a Sentinel recording.
-#[derive(Default)]
 pub struct RecordedSentinelScenario {
     /// The time of the first action, in milliseconds since the start of the recording.
     pub(super) began: Millis,
@@ -75,7 +74,15 @@ impl RecordedSentinelScenario {
         };
         let mut script = RecordedSentinelScenario {
             began: mark.t,
-            ..RecordedSentinelScenario::default()
+            uptime: 0.0,
+            duration: 0.0,
+            names: SentinelLogNameMap::default(),
+            sentinel: Value::Null,
+            nodes: Vec::new(),
+            selected_replica: None,
+            clients: BTreeMap::new(),
+            timeline: Vec::new(),
+            diskless_delay: 0.0,
         };
         let paired_at = paired_time(recording);
         for (index, line) in recording.iter().enumerate() {

@@ -17,7 +17,7 @@ pub const HELLO: u32 = u32::MAX;
 pub const EVENTS: u32 = u32::MAX - 1;
 
 /// The index of a Sentinel in the scenario (`myid`).
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SentinelId(pub u8);
 
 hashed!(struct SentinelId(number));

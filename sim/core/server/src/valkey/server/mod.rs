@@ -83,7 +83,7 @@ use rebound_net::HostId;
 const OPERATOR_HOST: HostId = HostId(u32::MAX);
 
 /// A primary or a replica.
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub struct Server {
     node: NodeId,
     /// The cluster state, or `None` for a standalone server.
@@ -181,9 +181,60 @@ impl Server {
     pub fn new(node: NodeId) -> Server {
         Server {
             node,
+            cluster: None,
+            primary: None,
+            link: PrimaryLink::default(),
+            cached_primary: None,
+            replid: ReplId::default(),
+            replid2: None,
+            second_replid_offset: 0,
+            offset: 0,
+            backlog: Backlog::default(),
+            replicas: Vec::new(),
+            failover: failover::Failover::default(),
+            is_announced_target: false,
+            has_handed_over: false,
+            hold_ends: BTreeSet::new(),
+            forwards: ForwardLinks::default(),
+            promoted_from: None,
             redirect_epoch: Epoch::FIRST,
+            pause: PauseTable::default(),
+            clients: Vec::new(),
+            free: Vec::new(),
+            postponed: WaitQueue::default(),
+            unblocked: WaitQueue::default(),
+            blocked: BlockedClientQueue::default(),
+            subscribers: ClientsByKeyOrChannel::default(),
+            watched: ClientsByKeyOrChannel::default(),
+            module_waiters: ClientsByKeyOrChannel::default(),
+            ready_keys: Vec::new(),
+            data: Dataset::default(),
+            disk: PersistedNodeState::default(),
+            saves: PersistenceState::default(),
+            value_size: 0,
+            backed_up: Vec::new(),
+            loading: None,
+            migrate: MigrateState::default(),
+            shutdown: None,
+            shutdown_asap: false,
+            deferred_bus_input: VecDeque::new(),
+            held_stream: VecDeque::new(),
+            getack_pending: false,
+            cron_loops: 0,
+            replication_cron_loops: 0,
+            next_cron: Time::ZERO,
+            clock: HostClock::default(),
+            clients_cron_cursor: 0,
+            inbox: Vec::new(),
+            closing_conns: Vec::new(),
+            commands_this_turn: 0,
+            extra_turn_time: Duration::ZERO,
+            run_id: RunId::default(),
+            replid_count: 0,
+            published_count: 0,
             fan_out_limit: usize::MAX,
-            ..Server::default()
+            dropped: Vec::new(),
+            settled_writes: BTreeSet::new(),
         }
     }
 

@@ -34,7 +34,6 @@ const SERVER_PRIORITY: u64 = 1_000_000;
 const SHORTEST_DELAY: u64 = 1_000;
 
 /// The delays that a machine has.
-#[derive(Default)]
 pub struct DelayRules {
     /// The number of departures for which it follows its seed.
     pub departures: u64,
@@ -86,7 +85,6 @@ struct Arrival {
     observation: u64,
 }
 
-#[derive(Default)]
 pub(super) struct DelayTracker {
     rules: DelayRules,
     departures: u64,
@@ -190,7 +188,18 @@ impl TracedKernel {
     pub fn track_delays(&mut self, rules: DelayRules) {
         self.delays = Some(DelayTracker {
             rules,
-            ..DelayTracker::default()
+            departures: 0,
+            namer: PlaceNamer::default(),
+            waiting: BTreeMap::new(),
+            unread: BTreeMap::new(),
+            unaccepted: BTreeMap::new(),
+            finished: Vec::new(),
+            traffic: TrafficTracker::default(),
+            turn: Time::ZERO,
+            observations: 0,
+            holders: BTreeMap::new(),
+            listeners: BTreeMap::new(),
+            logs: ServerLogTracker::default(),
         });
     }
 

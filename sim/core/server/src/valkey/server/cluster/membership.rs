@@ -9,14 +9,13 @@ use crate::valkey::{BusKind, ClusterEvent, Effect, ErrorKind, EventLoopTurn, Nod
 use rebound_engine::{DefaultChoice, Duration, Time};
 
 /// A peer's status in the node table.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum PeerHandshakeStatus {
     /// Not in the table.
     Unknown,
     /// Known only by its address (`CLUSTER_NODE_HANDSHAKE`).
     Handshake,
     /// Known by its ID.
-    #[default]
     Known,
 }
 

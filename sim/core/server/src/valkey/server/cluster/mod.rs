@@ -133,7 +133,7 @@ struct ReplStateForCluster {
 }
 
 /// A node's view of the cluster (`clusterState`).
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct Cluster {
     me: NodeId,
     spec: Arc<InitialClusterLayout>,

@@ -38,7 +38,7 @@ pub(super) struct BusLink {
 }
 
 /// A node's record of a peer, or of itself.
-#[derive(Clone, Debug, Default, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub(super) struct ClusterNode {
     /// Its primary (`replicaof`); none for a primary.
     pub(super) replicaof: Option<NodeId>,
@@ -98,8 +98,35 @@ pub(super) struct ClusterNode {
 impl ClusterNode {
     pub(super) fn new(shard: NodeId) -> ClusterNode {
         ClusterNode {
+            replicaof: None,
             shard,
-            ..ClusterNode::default()
+            health: NodeFailureFlag::Reachable,
+            migrate_to: false,
+            orphaned_at: None,
+            failed_at: Time::ZERO,
+            nofailover: false,
+            primary_failed: false,
+            multi_meet: false,
+            supports_light_header: false,
+            config_epoch: 0,
+            slots: 0,
+            slots_id: None,
+            ping_sent: None,
+            pong_received: Time::ZERO,
+            silent_before: Duration::ZERO,
+            data_received: Time::ZERO,
+            offset: 0,
+            voted_at: None,
+            reports: Vec::new(),
+            membership: PeerHandshakeStatus::Known,
+            added_at: Time::ZERO,
+            meet_pending: false,
+            meet_sent: Time::ZERO,
+            inbound_freed_at: Time::ZERO,
+            link: BusLink::default(),
+            has_inbound_link: false,
+            inbound_rejected_at: None,
+            dialled_at: None,
         }
     }
 

@@ -8,6 +8,7 @@ use super::manual_failover::ManualFailover;
 use super::membership::PeerHandshakeStatus;
 use super::node::{ClusterNode, NodeFailureFlag};
 use super::peer_summary::CompactClusterNode;
+use super::replica_migration::CachedReplicaCounts;
 use super::slot_table::SlotTable;
 use super::{Cluster, ClusterTodoFlags, ReplStateForCluster};
 use crate::valkey::server::boot::INITIAL_OFFSET;
@@ -19,7 +20,7 @@ use crate::valkey::{
 use rebound_engine::{DefaultChoice, Duration};
 
 /// The initial state of a cluster, as if `valkey-cli --cluster create` had just formed it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct InitialClusterLayout {
     /// Each node's slots, as inclusive ranges.
     pub slots: Vec<Vec<(HashSlot, HashSlot)>>,
@@ -63,8 +64,35 @@ impl Cluster {
         let mut cluster = Cluster {
             me,
             spec,
+            nodes: Vec::new(),
+            summaries: Vec::new(),
+            table: Vec::new(),
+            replica_counts: CachedReplicaCounts::default(),
+            owners: SlotTable::default(),
+            migrating: Vec::new(),
+            importing: Vec::new(),
+            current_epoch: 0,
+            last_vote_epoch: 0,
             state: ClusterHealth::Ok,
-            ..Cluster::default()
+            size: 0,
+            election: ReplicaElectionState::default(),
+            manual: ManualFailover::default(),
+            todo: ClusterTodoFlags::default(),
+            sent_this_turn: false,
+            awake: false,
+            role_broadcast_pending: false,
+            actions: Vec::new(),
+            server_view: ReplStateForCluster::default(),
+            iteration: 0,
+            pfail_nodes: 0,
+            in_minority_at: None,
+            writable_from: None,
+            disk: NodesConf::default(),
+            jobs: Vec::new(),
+            migrated_slots: Vec::new(),
+            blacklist: Vec::new(),
+            scratch: Default::default(),
+            peers_to_visit: Vec::new(),
         };
         cluster.form_initial_cluster();
         cluster
