@@ -15,6 +15,7 @@ mod diagrams;
 mod documents;
 mod drawn;
 mod equivalence;
+mod exact_values;
 mod explanations;
 mod explorations;
 #[cfg(unix)]

@@ -79,8 +79,14 @@ fn a_byte_order_mark_or_crlf_changes_no_result() {
             text.replace('\n', "\r\n").into_bytes(),
         ];
         for bytes in each_in_ci(2, variants) {
+            let is_marked = rebound_stored::has_byte_order_mark(&bytes);
             fs::write(release.path(file), bytes).expect("a writable copy");
             let outcome = release.expect(&line, &[clean.code]);
+            // A server does not start with a marked file, so the report has a warning.
+            if file == "valkey.conf" && is_marked {
+                assert!(outcome.stdout.contains("byte order mark"));
+                continue;
+            }
             assert_eq!(
                 without_times(&outcome.stdout),
                 without_times(&clean.stdout),

@@ -8,4 +8,4 @@ pub mod checksum;
 pub mod migrations;
 mod text;
 
-pub use text::{DecodedText, NotText, decode};
+pub use text::{DecodedText, NotText, decode, distinct_text, has_byte_order_mark};

@@ -73,6 +73,26 @@ impl<'a> DecodedText<'a> {
     }
 }
 
+/// Returns a value as text, in which each byte that is not UTF-8 has a character of its own. Two
+/// values, such as passwords, are then equal only if a server finds them equal.
+pub fn distinct_text(bytes: &[u8]) -> String {
+    /// The first of 256 characters for private use.
+    const FIRST_STAND_IN: u32 = 0x10_0000;
+
+    let mut text = String::with_capacity(bytes.len());
+    for chunk in bytes.utf8_chunks() {
+        let malformed = chunk.invalid().iter();
+        text.push_str(chunk.valid());
+        text.extend(malformed.filter_map(|byte| char::from_u32(FIRST_STAND_IN + u32::from(*byte))));
+    }
+    text
+}
+
+/// Returns whether a file begins with a byte order mark, which [`decode`] removes.
+pub fn has_byte_order_mark(bytes: &[u8]) -> bool {
+    Encoding::for_bom(bytes).is_some()
+}
+
 /// Returns the first line with `char`, counted from 1.
 fn line_of(text: &str, char: char) -> Option<usize> {
     let (before, _) = text.split_once(char)?;

@@ -79,7 +79,7 @@ pub(crate) fn is_name(word: &str) -> bool {
 pub fn parse(lines: &[InputLine], errors: &mut Vec<String>) -> Vec<ConfigDirective> {
     // The word `sentinel` alone only selects the mode.
     let is_read = |line: &&InputLine| {
-        line.has_content() && !line.text.trim().eq_ignore_ascii_case("sentinel")
+        line.has_content() && !line.text.trim_ascii().eq_ignore_ascii_case("sentinel")
     };
     let directives = lines.iter().filter(is_read).filter_map(|line| {
         parse_line(line)

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use derive_more::Display;
 use itertools::Itertools;
 use rebound_sim::scenario::is_node_name;
-use rebound_stored::decode;
+use rebound_stored::{decode, distinct_text, has_byte_order_mark};
 use wildmatch::WildMatchPattern;
 
 /// The size of the largest input. The stock `valkey.conf` has about 130 KB.
@@ -50,7 +50,7 @@ pub struct InputLine {
 impl InputLine {
     /// Returns whether the line is neither blank nor a comment.
     pub(crate) fn has_content(&self) -> bool {
-        let text = self.text.trim_start();
+        let text = self.text.trim_ascii_start();
         !text.is_empty() && !text.starts_with('#')
     }
 }
@@ -60,32 +60,21 @@ pub(crate) fn join_lines(lines: &[InputLine]) -> String {
     lines.iter().map(|line| &line.text).join("\n")
 }
 
-/// Splits a file with any line ends.
-fn decode_lines(path: &Path, bytes: &[u8]) -> Result<Vec<InputLine>, String> {
-    let file: Arc<str> = display_name(path).into();
-    if bytes.len() > MAX_BYTES {
-        return Err(format!(
-            "{file} is larger than 4 MiB: pass only the part that describes the servers"
-        ));
-    }
-    // The server reads bytes, so a comment or a password may have any encoding.
-    let text = decode(bytes)
-        .lossy()
-        .map_err(|why| format!("{file} {why}"))?;
+/// Splits the text of `file`, which may have any line ends.
+fn split_lines(file: &Arc<str>, text: &str) -> Vec<InputLine> {
     // A terminal adds a second CR to the line ends of `INFO`.
     let lines = text
         .lines()
         .flat_map(|line| line.trim_end_matches('\r').split('\r'));
-    let number = |(line, text): (usize, &str)| InputLine {
-        place: InputPlace {
-            file: Arc::clone(&file),
+    let number = |(line, text): (usize, &str)| {
+        let place = InputPlace {
+            file: Arc::clone(file),
             line,
             server: None,
-        },
-        // Web pages indent with no-break spaces.
-        text: text.replace('\u{a0}', " "),
+        };
+        place.with_text(text)
     };
-    Ok((1..).zip(lines).map(number).collect())
+    (1..).zip(lines).map(number).collect()
 }
 
 /// Returns the name of an input in messages.
@@ -101,6 +90,8 @@ pub fn display_name(path: &Path) -> String {
 pub struct InputText {
     pub path: PathBuf,
     pub lines: Vec<InputLine>,
+    /// Whether the file began with a byte order mark, which `lines` lacks.
+    pub has_byte_order_mark: bool,
     /// Whether it is an entry of a ConfigMap or a Secret.
     pub is_embedded: bool,
     /// Whether it is part of another input, and so describes no process of its own.
@@ -116,6 +107,7 @@ impl InputText {
         InputText {
             path,
             lines,
+            has_byte_order_mark: false,
             is_embedded: false,
             is_used: Cell::new(false),
         }
@@ -132,7 +124,26 @@ impl InputText {
 
     /// Decodes the content of `path`, which is `-` for standard input.
     pub fn decode(path: &Path, bytes: &[u8]) -> Result<InputText, String> {
-        Ok(InputText::new(path.to_owned(), decode_lines(path, bytes)?))
+        let file: Arc<str> = display_name(path).into();
+        if bytes.len() > MAX_BYTES {
+            return Err(format!(
+                "{file} is larger than 4 MiB: pass only the part that describes the servers"
+            ));
+        }
+
+        // A server reads bytes, so a comment or a password may have any encoding.
+        let has_byte_order_mark = has_byte_order_mark(bytes);
+        let mut text = decode(bytes)
+            .lossy()
+            .map_err(|why| format!("{file} {why}"))?;
+        if !has_byte_order_mark {
+            text = distinct_text(bytes).into();
+        }
+
+        Ok(InputText {
+            has_byte_order_mark,
+            ..InputText::new(path.to_owned(), split_lines(&file, &text))
+        })
     }
 }
 

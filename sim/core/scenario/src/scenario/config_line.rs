@@ -1,5 +1,7 @@
 //! The quoting rules of `valkey.conf` and `sentinel.conf`.
 
+use rebound_stored::distinct_text;
+
 /// Returns `word` as one argument of a line, in quotes if it needs them.
 pub fn quote_config_word(word: &str) -> String {
     let is_plain = |byte: u8| byte.is_ascii_graphic() && !br#""'\"#.contains(&byte);
@@ -38,7 +40,7 @@ pub fn split_config_line(line: &str) -> Option<Vec<String>> {
                 tail
             };
         }
-        words.push(String::from_utf8_lossy(&word).into_owned());
+        words.push(distinct_text(&word));
         rest = rest.trim_ascii_start();
     }
     Some(words)

@@ -5,6 +5,7 @@ use std::os::fd::OwnedFd;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use rebound_stored::distinct_text;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::{read, retry_on_intr};
 
@@ -36,7 +37,7 @@ pub(super) fn capture(
     let end = read_pipes(&mut child, &mut outputs, Instant::now() + timeout);
     // Both calls fail only for a process that is gone already.
     let _ = child.kill().and_then(|()| child.wait());
-    let decode = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
+    let decode = |bytes: Vec<u8>| distinct_text(&bytes);
     Ok((outputs.map(decode), end?))
 }
 

@@ -28,7 +28,7 @@ pub(super) fn parse(text: &str) -> Result<(Vec<String>, Option<String>), Collect
     let scheme = scheme.captures(text).ok_or(CollectError::UnknownScheme)?;
     let is_sentinel = scheme[0].to_ascii_lowercase().contains("sentinel");
     let tls = scheme.get(1).map_or("", |_| "s");
-    let rest = text[scheme[0].len()..].trim_end();
+    let rest = text[scheme[0].len()..].trim_ascii_end();
     let parts = layout.captures(rest).ok_or(CollectError::MalformedUrl)?;
     let [login, hosts, path, query, fragment] =
         [1, 2, 3, 4, 5].map(|index| parts.get(index).map_or("", |part| part.as_str()));

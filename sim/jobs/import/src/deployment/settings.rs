@@ -307,7 +307,7 @@ impl ImportedSettings {
             ("hz", _) => (text.parse::<u32>()).map_or(json!(text), |hz| hz.clamp(1, 500).into()),
             // Their lines add up, until `save ""` (`setConfigSaveOption`, 8.0.1, config.c:2728).
             ("save" | "client-output-buffer-limit", Some(earlier)) if !text.is_empty() => {
-                format!("{earlier} {text}").trim().into()
+                format!("{earlier} {text}").trim_ascii().into()
             }
             _ => text.as_str().into(),
         };

@@ -30,7 +30,7 @@ impl ClientList {
             let list = list.get_or_insert_default();
             let field = |name| {
                 line.text
-                    .split_whitespace()
+                    .split_ascii_whitespace()
                     .find_map(|word| word.strip_prefix(name))
                     .unwrap_or_default()
             };

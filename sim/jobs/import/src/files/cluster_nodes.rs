@@ -34,15 +34,16 @@ pub(crate) fn is_node_id(word: &str) -> bool {
 
 /// Parses the table. Returns `None` if the text is something else.
 pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<ClusterNodesEntry>> {
-    let is_entry =
-        |line: &&InputLine| line.has_content() && !line.text.trim_start().starts_with("vars ");
+    let is_entry = |line: &&InputLine| {
+        line.has_content() && !line.text.trim_ascii_start().starts_with("vars ")
+    };
     let mut lines = lines.iter().filter(is_entry).peekable();
-    let (id, _) = lines.peek()?.text.trim_start().split_once(' ')?;
+    let (id, _) = lines.peek()?.text.trim_ascii_start().split_once(' ')?;
     let expected = "expected a line of CLUSTER NODES: ID, IP:PORT@BUS-PORT, flags, primary, two \
                     times, epoch, link state and slots from 0 to 16383";
     let entries = lines.filter_map(|line| {
         notes.accept(
-            parse_entry(&line.place, line.text.trim())
+            parse_entry(&line.place, line.text.trim_ascii())
                 .ok_or_else(|| format!("{}: {expected}", line.place)),
         )
     });

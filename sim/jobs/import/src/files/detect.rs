@@ -9,7 +9,7 @@ use crate::catalog::is_known;
 use crate::directive::{self, ConfigDirective, is_name};
 use crate::files::containers::Manifest;
 use crate::notes::ImportNotes;
-use crate::source::{InputLine, InputPlace};
+use crate::source::{InputLine, InputPlace, InputText, display_name};
 use crate::template::find_placeholder;
 
 /// The end of a message about an input in no known format.
@@ -100,6 +100,24 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputCo
 pub fn is_deployment_file(text: &str) -> bool {
     let lines = InputPlace::default().with_lines(text);
     lines.iter().any(InputLine::has_content) && parse(&lines, &mut ImportNotes::default()).is_ok()
+}
+
+/// Returns a warning if `text` is a configuration file with a byte order mark. A server takes the
+/// mark for a part of the first word (`loadServerConfigFromString`, 8.0.1, config.c:413).
+pub(crate) fn byte_order_mark_warning(text: &InputText) -> Option<String> {
+    if !text.has_byte_order_mark || !text.lines.iter().any(InputLine::has_content) {
+        return None;
+    }
+
+    // A saved reply or a manifest may have the mark, since no server reads it.
+    let content = parse(&text.lines, &mut ImportNotes::default());
+    matches!(content, Ok(InitInputContent::ConfigFile(_))).then(|| {
+        format!(
+            "{} begins with a byte order mark, and a server does not start with such a file. Save \
+             it as UTF-8 without the mark.",
+            display_name(&text.path)
+        )
+    })
 }
 
 /// Returns whether the first line that is not a template's starts a YAML or JSON document.

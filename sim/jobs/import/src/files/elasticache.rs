@@ -29,8 +29,8 @@ pub(crate) fn from_manifest(manifest: &Manifest) -> Option<Vec<ConfigDirective>>
         let value = entry["ParameterValue"].text();
         Some(ConfigDirective::new(
             manifest.place(name),
-            name.text()?.trim(),
-            &[value?.trim()],
+            name.text()?.trim_ascii(),
+            &[value?.trim_ascii()],
         ))
     });
     translate(parameters.collect())
@@ -47,7 +47,7 @@ pub(crate) fn from_columns(
     let mut name_column = None;
     for line in lines {
         let parameter = |name, value| ConfigDirective::new(&line.place, name, &[value]);
-        let text = line.text.trim();
+        let text = line.text.trim_ascii();
         let cells: Vec<&str> = if text.starts_with('|') {
             text.trim_matches('|').split('|').map(str::trim).collect()
         } else {
@@ -70,7 +70,7 @@ pub(crate) fn from_columns(
             }
             // If no parameter of a page has a value, the page lacks that column.
             ["PARAMETERS", .., "True" | "False", _version, name, "system"] if is_name(name) => {}
-            _ if text.split_whitespace().next() == Some("PARAMETERS") => errors.push(format!(
+            _ if text.split_ascii_whitespace().next() == Some("PARAMETERS") => errors.push(format!(
                 "{}: expected a row that ends with a name, a value and a source, separated by tabs: \
                  pass the unchanged output, or use --output json",
                 line.place
@@ -124,7 +124,7 @@ fn translate(mut parameters: Vec<ConfigDirective>) -> Option<Vec<ConfigDirective
 
     for parameter in parameters {
         if parameter.name == "rename-commands" {
-            for (old, new) in parameter.value().split_whitespace().tuples() {
+            for (old, new) in parameter.value().split_ascii_whitespace().tuples() {
                 let new = if new == "blocked" { "" } else { new };
                 directives.push(ConfigDirective::new(
                     &parameter.place,

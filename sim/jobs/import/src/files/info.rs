@@ -51,7 +51,7 @@ impl InfoOutput {
     /// Returns the name and the value in a line that has the form of a field.
     pub fn field(line: &InputLine) -> Option<(&str, &str)> {
         // YAML has a space after the colon.
-        info::field(line.text.trim())
+        info::field(line.text.trim_ascii())
             .filter(|(name, value)| is_name(&name.replace('|', "-")) && !value.starts_with(' '))
     }
 

@@ -298,7 +298,12 @@ fn separate_manifests(
     let mut manifests = Vec::new();
     let mut texts = Vec::new();
     let mut refusals = Vec::new();
-    for InputText { path, lines, .. } in given {
+    for text in given {
+        if let Some(warning) = detect::byte_order_mark_warning(&text) {
+            notes.warn(warning);
+        }
+
+        let InputText { path, lines, .. } = text;
         let file = source::display_name(&path);
         let outputs = terminal::split_outputs(&lines);
         if outputs.is_empty() {

@@ -11,10 +11,10 @@ use crate::source::{InputLine, InputPlace, join_lines};
 /// Returns the pairs of a reply to `CONFIG GET` or `SENTINEL`, without their nesting, or the users
 /// of `ACL LIST`. Returns `None` if the text is something else.
 pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<ConfigDirective>> {
-    let first = lines.first()?.text.trim();
+    let first = lines.first()?.text.trim_ascii();
     let has_name_and_value = |line: &InputLine| {
         line.text
-            .trim()
+            .trim_ascii()
             .split_once(' ')
             .is_some_and(|(name, _)| is_known(name))
     };
@@ -34,7 +34,7 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<ConfigD
     } else if is_name(first) && !lines.iter().step_by(2).any(has_name_and_value) {
         lines
             .iter()
-            .map(|line| line.place.with_text(line.text.trim()))
+            .map(|line| line.place.with_text(line.text.trim_ascii()))
             .collect()
     } else {
         return raw_map(lines);
@@ -86,7 +86,7 @@ pub(crate) fn is_from_sentinel(pairs: &[ConfigDirective]) -> bool {
 /// Returns the text after a prefix such as `12) ` or `3# `.
 fn strip_index(line: &str) -> Option<&str> {
     let (index, rest) = line.split_once([')', '#'])?;
-    index.trim_start().parse::<u32>().ok().map(|_| rest)
+    index.trim_ascii_start().parse::<u32>().ok().map(|_| rest)
 }
 
 /// Parses the forms of a terminal: `1) "text"` for RESP2, and `1# "name" => "value"` for RESP3.
@@ -151,11 +151,13 @@ fn json_items(value: &Value) -> Option<Vec<&str>> {
 /// distinguish `CONFIG GET` from a configuration file.
 fn raw_map(lines: &[InputLine]) -> Option<Vec<ConfigDirective>> {
     let pair = |line: &InputLine| {
-        let text = line.text.trim();
+        let text = line.text.trim_ascii();
         let (name, value) = text.split_once(' ').unwrap_or((text, ""));
         is_name(name).then(|| ConfigDirective::new(&line.place, name, &[value]))
     };
-    let lines = lines.iter().filter(|line| !line.text.trim().is_empty());
+    let lines = lines
+        .iter()
+        .filter(|line| !line.text.trim_ascii().is_empty());
     let pairs: Vec<ConfigDirective> = lines.map(pair).collect::<Option<_>>()?;
     let is_empty = |pair: &&ConfigDirective| is_known(&pair.name) && pair.value().is_empty();
     (is_from_sentinel(&pairs) || pairs.iter().filter(is_empty).count() >= 2).then_some(pairs)

@@ -193,11 +193,11 @@ impl BitnamiSetup<'_> {
         self.add_variable(&["--requirepass"], "PASSWORD", "");
         self.add_variable(&["--aclfile"], "ACLFILE", "");
         self.add_variable(&["--io-threads"], "IO_THREADS", "");
-        for point in self.get("RDB_POLICY", "").split_whitespace() {
+        for point in self.get("RDB_POLICY", "").split_ascii_whitespace() {
             self.add(&["--save", &point.replace('#', " ")]);
         }
         for command in self.get("DISABLE_COMMANDS", "").split_terminator(',') {
-            self.add(&["--rename-command", command.trim(), ""]);
+            self.add(&["--rename-command", command.trim_ascii(), ""]);
         }
     }
 

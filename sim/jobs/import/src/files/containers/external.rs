@@ -1,12 +1,13 @@
 //! The files that a manifest refers to: other inputs, and those below a Compose file's directory.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
 
 use super::file_text::FileText;
+use crate::files::detect::byte_order_mark_warning;
 use crate::source::{InputText, find_by_path};
 
 /// The only access of the readers to the disk.
@@ -17,6 +18,8 @@ pub struct ExternalFiles<'t> {
     project: Option<&'t Path>,
     /// The mounted files that containers have read, by their sources.
     pub mounted: RefCell<BTreeMap<String, FileText>>,
+    /// The warnings about files that were read from the disk.
+    pub warnings: RefCell<BTreeSet<String>>,
 }
 
 impl<'t> ExternalFiles<'t> {
@@ -25,6 +28,7 @@ impl<'t> ExternalFiles<'t> {
             texts,
             project,
             mounted: RefCell::default(),
+            warnings: RefCell::default(),
         }
     }
 
@@ -57,10 +61,11 @@ impl<'t> ExternalFiles<'t> {
             .find(|text| real.is_some() && text.path.canonicalize().ok() == real);
         let on_disk = || {
             let path = self.locate(source).filter(|path| path.is_file())?;
-            Some(FileText::from_lines(
-                InputText::read(&path).ok()?.lines,
-                true,
-            ))
+            let text = InputText::read(&path).ok()?;
+            self.warnings
+                .borrow_mut()
+                .extend(byte_order_mark_warning(&text));
+            Some(FileText::from_lines(text.lines, true))
         };
         use_texts(same.as_slice())
             .or_else(on_disk)

@@ -126,6 +126,13 @@ impl InitInputs {
             }
         }
 
+        for warning in external.warnings.take() {
+            // Several pods can mount one file.
+            if !notes.warnings.contains(&warning) {
+                notes.warn(warning);
+            }
+        }
+
         // `--export-scripts` needs the mounted files that the containers have read.
         for (source, text) in external.mounted.take() {
             pod.volumes.insert(source, ContainerEntry::File(text));

@@ -66,7 +66,7 @@ fn words(line: &InputLine) -> Vec<String> {
 
 fn starts_with(line: &InputLine, keywords: &str) -> bool {
     line.text
-        .split_whitespace()
+        .split_ascii_whitespace()
         .next()
         .is_some_and(|word| is_listed(word, keywords))
 }

@@ -158,7 +158,7 @@ impl ProxySettings {
             [] => Some(()),
             ["connect"] => last.is_none().then_some(()),
             ["send", text] if !last.is_some_and(|request| request.eq_ignore_ascii_case("quit")) => {
-                let request = text.strip_suffix('\n')?.trim_end();
+                let request = text.strip_suffix('\n')?.trim_ascii_end();
                 self.requests.push(request.to_owned());
                 let is_understood = replies_to(request).is_some() && !request.contains('\n');
                 is_understood.then_some(())

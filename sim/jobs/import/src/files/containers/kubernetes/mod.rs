@@ -5,6 +5,7 @@ mod documents;
 mod network_policy;
 mod workload;
 
+use rebound_stored::distinct_text;
 use std::collections::BTreeMap;
 
 use base64::Engine;
@@ -83,10 +84,7 @@ fn entries_of(object: ManifestField<'_>) -> Vec<(&str, FileText)> {
         let bytes = BASE64_STANDARD
             .decode(text.replace('\n', ""))
             .unwrap_or_else(|_| text.into());
-        (
-            key,
-            FileText::new(value.place(), &String::from_utf8_lossy(&bytes)),
-        )
+        (key, FileText::new(value.place(), &distinct_text(&bytes)))
     });
     decoded
         .chain(

@@ -90,7 +90,7 @@ impl ScriptTracer<'_, '_> {
             self.require_bash();
             while !list.is_empty() {
                 let item;
-                (item, list) = split_word(list.trim_start(), "");
+                (item, list) = split_word(list.trim_ascii_start(), "");
                 self.uses_guess |= item.starts_with('#');
                 items.extend(self.expand(item));
             }

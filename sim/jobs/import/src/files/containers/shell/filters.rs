@@ -26,7 +26,7 @@ impl ScriptTracer<'_, '_> {
                     .ok()?;
                 let index = number.checked_sub(1)?;
                 self.take_input().map_lines(|line| {
-                    let field = line.split_whitespace().nth(index).unwrap_or_default();
+                    let field = line.split_ascii_whitespace().nth(index).unwrap_or_default();
                     Some(field.to_owned())
                 })
             }

@@ -281,7 +281,7 @@ impl ScriptTracer<'_, '_> {
         let last = settings
             .lines()
             .rev()
-            .find_map(|line| line.trim().strip_prefix("daemonize "));
+            .find_map(|line| line.trim_ascii().strip_prefix("daemonize "));
         last.is_some_and(|value| value.contains("yes"))
     }
 }

@@ -433,5 +433,5 @@ pub(crate) fn unit_length(text: &str) -> usize {
 /// Splits a command line and removes its quotes, without expanding anything, as Compose does.
 pub fn split_words(line: &str) -> Vec<String> {
     let words = shell_words::split(line);
-    words.unwrap_or_else(|_| line.split_whitespace().map(str::to_owned).collect())
+    words.unwrap_or_else(|_| line.split_ascii_whitespace().map(str::to_owned).collect())
 }
