@@ -12,7 +12,7 @@ use super::overrides::check_modelled;
 use super::{OverrideArguments, session, stdin};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
-use crate::output::print_failure;
+use crate::output::{print_failure, print_warning};
 use crate::writer::recognise;
 
 /// The directory that is searched first for a scenario given by its bare name.
@@ -41,6 +41,13 @@ pub fn load_plan(scenario: &Path, overrides: &OverrideArguments) -> Result<Arc<P
     let plan = ScenarioSource::resolve_scenario(scenario)?.load();
     let plan = plan.map_err(|errors| report_all(errors.iter().map(ToString::to_string)))?;
     overrides.apply(&plan).map(Arc::new)
+}
+
+/// Names the defaults of format 1 on standard error, for an output that has no place for them.
+pub fn warn_of_former_defaults(plan: &Plan, version: &'static Behaviour) {
+    if let Some(notice) = plan.former_defaults(&[version]).notice() {
+        print_warning(&format!("{}: {notice}", plan.name));
+    }
 }
 
 /// Prints all `messages` but the last, and returns the last as the failure that ends the program.

@@ -34,7 +34,7 @@ pub use jobs::JobsArgument;
 pub use load::{
     SCENARIO_DIRECTORY, ScenarioSource, advise_init, check_has_no_rule, check_model_can_run,
     check_runnable, load, load_plan, reject_configuration, report_all, version_named,
-    versions_named,
+    versions_named, warn_of_former_defaults,
 };
 pub use overrides::{OverrideArguments, check_modelled};
 pub use owners::FailOnArgument;

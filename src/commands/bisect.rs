@@ -20,6 +20,7 @@ use crate::commands::versions::rules::describe_change;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, detection_limit, grouped, wrap, wrapped_row};
+use crate::render::text::former_defaults;
 use crate::render::text::own_versions;
 
 /// Arguments of `rebound bisect`.
@@ -79,7 +80,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         }
         rebound_batch::bisect(&options)
     })?;
-    out.report(&report, |out| text(out, &report, &options, &suggest))?;
+    out.report(&report, |out| {
+        former_defaults::text(out, &report.former_defaults)
+            + &text(out, &report, &options, &suggest)
+    })?;
 
     // `same` is the signature of the finding, and is missing if no run has one.
     Ok(match (&report.same, report.under.inconclusive) {

@@ -13,6 +13,7 @@ use crate::output::Output;
 use crate::progress;
 use crate::render::document::{Document, gap, wide_paragraph};
 use crate::render::text::format::instant;
+use crate::render::text::former_defaults;
 use crate::render::text::root_cause::statements;
 
 /// Arguments of `rebound cause`.
@@ -51,7 +52,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         max_time: arguments.max_time,
     };
     let report = analyse(&options, out)?;
-    out.report(&report, |out| document(&report).text(out.view()))?;
+    out.report(&report, |out| {
+        former_defaults::text(out, &report.former_defaults) + &document(&report).text(out.view())
+    })?;
 
     if report.delays.is_some_and(|delays| !delays.is_answer()) {
         Ok(Exit::Inconclusive)

@@ -20,6 +20,7 @@ use crate::output::{Output, Style};
 use crate::progress;
 use crate::render::document;
 use crate::render::text::format::{count, grouped, join_with_or, wrap};
+use crate::render::text::former_defaults;
 use crate::render::text::summary::{UNTESTED_RULE, warnings};
 use crate::writer::{self, OutputKind};
 
@@ -123,7 +124,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
     out.report(&report, |out| {
         let warning = warnings::proposal(&options.plan).map(|warning| document::warning(&warning));
-        warning.unwrap_or_default().text(out.view()) + &text(arguments, out, &report)
+        former_defaults::text(out, &report.former_defaults)
+            + &warning.unwrap_or_default().text(out.view())
+            + &text(arguments, out, &report)
     })?;
     let is_violated = report.checks.iter().any(|check| check.broken.is_some());
     let is_conclusive = report.complete && !report.untested_rule;

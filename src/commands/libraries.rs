@@ -3,7 +3,7 @@
 use clap::Args;
 use itertools::Itertools;
 use rebound_sim::client::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, preset};
-use rebound_sim::scenario::no_such;
+use rebound_sim::scenario::{no_such, removed_library};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -126,6 +126,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 }
 
 fn find_preset(name: &str) -> Result<&'static ClientLibraryPreset, Failure> {
+    if let Some(message) = removed_library(name) {
+        return Err(Failure::usage(message));
+    }
+
     preset(name).ok_or_else(|| {
         let aliases = PRESETS.iter().flat_map(|preset| preset.aliases);
         let names = PRESETS.iter().map(|preset| preset.name);

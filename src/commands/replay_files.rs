@@ -4,6 +4,7 @@ use std::path::Path;
 
 use itertools::Itertools;
 use rebound_batch::program_test::SavedTrace;
+use rebound_sim::scenario::state_format;
 use serde_json::Value;
 
 use crate::exit::Failure;
@@ -17,7 +18,9 @@ pub fn save(file: &str, scenario: &Value) -> Result<(), Failure> {
         return Ok(());
     }
 
-    writer::write_scenario(file, scenario)
+    let mut scenario = scenario.clone();
+    state_format(&mut scenario);
+    writer::write_scenario(file, &scenario)
 }
 
 /// Saves each file with its scenario, for a command whose result needs no writable folder.

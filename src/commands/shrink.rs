@@ -15,6 +15,7 @@ use crate::output::Output;
 use crate::progress;
 use crate::render::text::format::{count, grouped, row, wrap};
 use crate::render::text::format::{server_options, story_lines};
+use crate::render::text::former_defaults;
 use crate::writer::{self, OutputKind};
 
 /// Arguments of `rebound shrink`.
@@ -52,7 +53,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
     let saved = arguments.out.as_deref().map(writer::written_path);
     out.report(&report, |out| {
-        text(saved.as_deref(), &options.case, &report, out.quiet())
+        former_defaults::text(out, &report.former_defaults)
+            + &text(saved.as_deref(), &options.case, &report, out.quiet())
     })?;
     Ok(if report.complete {
         Exit::Clean

@@ -54,6 +54,7 @@ mod programs;
 mod real_servers;
 mod regressions;
 mod remedy_claims;
+mod removed_libraries;
 mod reports;
 mod resharding;
 mod retests;
@@ -61,6 +62,7 @@ mod rows;
 mod samples;
 #[path = "../sampling/mod.rs"]
 mod sampling;
+mod scenario_formats;
 mod serve;
 mod shards;
 mod shrinking;

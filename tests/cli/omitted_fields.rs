@@ -130,10 +130,7 @@ fn a_scenario_of_an_earlier_release_keeps_its_defaults() {
     let (_, expected) = run(&today, &stated);
     assert!(has(&expected, "stuck-client"));
 
-    for mark in [
-        "behaviour: '8.1'",
-        "version: '8.1'\nsource: 'Shrunk from s, seed 1, under 8.1.'",
-    ] {
+    for mark in ["behaviour: '8.1'", "version: '8.1'\nformat: 1"] {
         let (_, report) = run(&lab(&[&scenario, mark]), &[]);
         assert_eq!(report["trace_hash"], expected["trace_hash"], "{mark}");
     }

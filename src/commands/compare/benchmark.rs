@@ -10,6 +10,7 @@ use rebound_batch::benchmark::{BenchmarkOptions, BenchmarkedBuild};
 use rebound_batch::{Seeds, files};
 use rebound_sim::scenario::no_such;
 use rebound_sim::valkey::Behaviour;
+use rebound_stored::migrations::scenario_format::without_format;
 use rebound_trial::benchmark::{BENCHMARK_CASES, BenchmarkCase, PreparedCase, RegressionCheck};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -309,7 +310,7 @@ fn prepare_built_in(
     for trial in &mut prepared.trials {
         // The hash keeps a later benchmark from changing what an earlier command replays.
         if arguments.benchmark.keep.is_none() {
-            let hash = xxh3_64(trial.plan.written.to_string().as_bytes()) as u32;
+            let hash = xxh3_64(without_format(&trial.plan.written).to_string().as_bytes()) as u32;
             Arc::make_mut(&mut trial.plan).path =
                 format!("{DEFAULT_FOLDER}/{}-{hash:08x}.json", deployment.name);
         }

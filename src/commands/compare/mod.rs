@@ -274,7 +274,12 @@ fn warnings_of(
     let of_programs =
         limited.map(|program| format!("The program for {}.", programs::describe(&program)));
 
-    let all = chain!(of_scenario, of_programs, of_results);
+    let all = chain!(
+        scenario.former_defaults.notice(),
+        of_scenario,
+        of_programs,
+        of_results
+    );
     all.unique().collect()
 }
 

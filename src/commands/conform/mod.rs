@@ -17,7 +17,7 @@ use rebound_conform::report::{ConformReport, ConformResults};
 use comparisons::VirtualTimeCompareOptions;
 use servers::VirtualTimeServerBinaries;
 
-use crate::arguments::{OverrideArguments, version_named};
+use crate::arguments::{OverrideArguments, version_named, warn_of_former_defaults};
 use crate::exit::{Exit, Failure};
 use crate::interrupts;
 use crate::output::{Output, print_message};
@@ -92,6 +92,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     };
     let plans = scenarios::load_selected(arguments)?;
     interrupts::enable_graceful_stop()?;
+
+    for plan in &plans {
+        warn_of_former_defaults(plan, plan.version);
+    }
 
     let mut results = ConformResults::default();
     let outcome = match &arguments.random {

@@ -10,6 +10,7 @@ use rebound_drill::fixes::{
 };
 use rebound_drill::risk::DrillRisk;
 use rebound_drill::settings::OUTPUT_FOLDER;
+use rebound_stored::migrations::scenario_format::without_format;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{InitReport, fixed_drills};
@@ -80,7 +81,7 @@ pub fn save(report: &InitReport) -> Option<String> {
     let text = (opening + defects + document(report)).markdown_file();
 
     // With this name, the steps of one deployment never replace or pass for those of another.
-    let hash = xxh3_64(format!("{}{text}", report.scenario).as_bytes()) as u32;
+    let hash = xxh3_64(format!("{}{text}", without_format(&report.scenario)).as_bytes()) as u32;
     let folder = Path::new(OUTPUT_FOLDER);
     let path = folder.join(format!("changes-{hash:08x}.md"));
 

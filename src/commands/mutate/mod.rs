@@ -16,6 +16,7 @@ use crate::commands::compare::plans;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
+use crate::render::text::former_defaults;
 
 /// Arguments of `rebound mutate`.
 #[derive(Args)]
@@ -55,7 +56,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         threads: arguments.jobs.threads(),
     };
     let report = progress::mutate(&options, out)?;
-    out.report(&report, |out| text::text(out, &report))?;
+    out.report(&report, |out| {
+        let scenarios = report.scenarios.iter();
+        let warnings =
+            scenarios.map(|results| former_defaults::text(out, &results.former_defaults));
+        warnings.collect::<String>() + &text::text(out, &report)
+    })?;
     Ok(verdict(&report))
 }
 

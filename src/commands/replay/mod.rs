@@ -12,6 +12,7 @@ use clap::{ArgGroup, Args};
 use rebound_batch::explain::exchange_of;
 use rebound_batch::program_test::judge_saved_run;
 use rebound_batch::verify::RunSpec;
+use rebound_engine::Time;
 
 use rebound_sim::results::{CheckId, Finding, RunReport};
 use rebound_sim::scenario::escape;
@@ -20,7 +21,7 @@ use rebound_view::{
     ClusterFocus, NarratingSink, StoryFilter, StoryKind, StoryLine, StoryLineOutput,
 };
 
-use crate::arguments::{SeededRunArguments, TimeWindowArguments, one_of};
+use crate::arguments::{SeededRunArguments, TimeWindowArguments, one_of, warn_of_former_defaults};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure, check_identical};
 use crate::output::{Output, OutputFormat};
@@ -140,6 +141,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 /// parallel.
 fn show(arguments: &Arguments, case: RunSpec, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.chart {
+        warn_of_former_defaults(&case.plan, case.version);
         return print_chart(&case, out);
     }
 
@@ -189,6 +191,7 @@ fn show(arguments: &Arguments, case: RunSpec, out: &mut Output) -> Result<Exit, 
     }
 
     if is_drawn {
+        warn_of_former_defaults(&case.plan, case.version);
         let drawing = DiagramOptions {
             width: arguments.width,
             ascii: arguments.ascii,
@@ -258,6 +261,13 @@ fn print_story(
     } else {
         Vec::new()
     };
+
+    if let Some(notice) = case.plan.former_defaults(&[case.version]).notice() {
+        marks.insert(
+            0,
+            StoryLine::new(Time::ZERO, StoryKind::Operator, "file", notice),
+        );
+    }
 
     // The events within a program's machine are no part of the trace, so they are merged in too.
     let mut width = name_width(case, filter);

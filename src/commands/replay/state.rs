@@ -15,6 +15,7 @@ use rebound_view::{
 use crate::exit::{Failure, check_identical};
 use crate::output::{Output, Style};
 use crate::render::text::format::{client_totals, count, grouped, instant};
+use crate::render::text::former_defaults;
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
 use rebound_batch::verify::RunSpec;
@@ -44,6 +45,7 @@ pub fn show(
         chosen.iter().copied().sorted_unstable().dedup().collect()
     };
     let mut state = sink.run.report(case.seed, clients.into_iter());
+    state.former_defaults.clone_from(&report.former_defaults);
     if let Some(nodes) = &filter.nodes {
         let names: Vec<_> = nodes.iter().map(|node| case.names().node(*node)).collect();
         state.nodes.retain(|node| names.contains(&&*node.node));
@@ -67,7 +69,9 @@ pub fn show(
     }
 
     out.report(&state, |out| {
-        text(out, &state, report, chosen.is_empty()) + summary.as_deref().unwrap_or_default()
+        former_defaults::text(out, &report.former_defaults)
+            + &text(out, &state, report, chosen.is_empty())
+            + summary.as_deref().unwrap_or_default()
     })
 }
 

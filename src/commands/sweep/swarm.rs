@@ -20,6 +20,7 @@ use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::document::gap;
 use crate::render::text::format::{count, grouped, server_options, verdict, wrap, wrapped_row};
+use crate::render::text::former_defaults;
 use crate::render::text::summary::OneScreenReport;
 use crate::render::text::summary::findings::signature_text;
 use crate::render::text::table::AlignedTable;
@@ -183,6 +184,7 @@ fn text(
         finished.seeds,
         verdict(out, finished.verdict())
     );
+    text.push_str(&former_defaults::text(out, &report.sweep.former_defaults));
 
     let owner_of = |find: &FaultSearchFinding| {
         finished

@@ -8,7 +8,7 @@ use rebound_sim::valkey::Behaviour;
 use rebound_trial::platform::PlatformProfile;
 
 use super::Arguments;
-use crate::arguments::{RealServerArguments, load_plan};
+use crate::arguments::{RealServerArguments, load_plan, warn_of_former_defaults};
 use crate::exit::Failure;
 use crate::output::print_warning;
 
@@ -29,6 +29,7 @@ pub fn plan(arguments: &Arguments) -> Result<Arc<Plan>, Failure> {
                 path.display()
             )));
         }
+        warn_of_former_defaults(&plan, plan.version);
         return Ok(plan);
     }
 

@@ -221,6 +221,10 @@ pub fn caveats(view: ReportView, report: &CheckReport) -> Document {
     for warning in &report.warnings {
         caveats += caveat("warning", line(warning.to_string()));
     }
+    for taken in &report.former_defaults {
+        let notice = taken.values.notice().map(paragraph);
+        caveats += caveat("warning", line(&taken.scenario) + notice);
+    }
     caveats
 }
 

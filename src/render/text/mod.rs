@@ -13,6 +13,7 @@ mod failed_run;
 mod failed_run_summary;
 pub mod fix;
 pub mod format;
+pub mod former_defaults;
 pub mod keep_advice;
 pub mod latency;
 mod new_output;

@@ -234,6 +234,7 @@ pub fn add_remarks(
 /// else limits the verdict.
 fn excused_steps(report: &RunReport) -> Option<String> {
     let has_gap = report.stopped.is_some()
+        || !report.former_defaults.is_empty()
         || report.steps.iter().any(StepReport::failed)
         || report
             .findings

@@ -8,7 +8,7 @@ use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{
     CheckId, FindingIdentity, FindingSignature, Harm, Recurrence, RunReport, Verdict,
 };
-use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::{FormerDefaults, Plan};
 use rebound_sim::valkey::{Behaviour, Remedy, VersionRuleAccessor};
 use rebound_sim::world::ScenarioRunner;
 use rebound_trial::comparison::{FigurePair, HarmFigures, PairedHarm, replacement};
@@ -79,6 +79,9 @@ pub struct BisectReport {
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
+    /// The values that the scenario has taken from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
+    pub former_defaults: FormerDefaults,
     /// The starting behaviour, and how many of its runs have the finding.
     pub under: VersionFindingRate,
     /// The number of seeds run under each behaviour.
@@ -290,6 +293,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let mut report = BisectReport {
         schema: "rebound.bisect/1".to_owned(),
         scenario: options.plan.name.clone(),
+        former_defaults: options.plan.former_defaults(&[options.version]),
         under: under.rate(),
         seeds: options.seeds.count(),
         same: finding.as_ref().map(|finding| finding.signature.clone()),

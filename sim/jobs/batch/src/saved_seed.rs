@@ -14,9 +14,14 @@ pub(crate) fn write(scenario: &mut Value, seed: u64, symptom: &str, shown: impl 
 
 /// Returns the seed and the symptom, if `plan` has them.
 pub(crate) fn read(plan: &Plan) -> Option<(u64, &str)> {
-    let (seed, symptom) = match &plan.document.reproduces {
+    let scenario = &plan.document;
+    let (seed, symptom) = match &scenario.reproduces {
         Some(saved) => (saved.seed.as_str(), saved.symptom.as_str()),
-        None => seed_and_symptom(plan.document.description.as_deref()?)?,
+        None if scenario.format.is_some() => return None,
+        None => seed_and_symptom(
+            scenario.source.as_deref()?,
+            scenario.description.as_deref()?,
+        )?,
     };
     Some((seed.parse().ok()?, symptom))
 }

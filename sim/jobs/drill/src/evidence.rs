@@ -10,6 +10,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_sim::results::{CheckId, RunHarm};
 use rebound_sim::scenario::parse;
 use rebound_sim::valkey::Behaviour;
+use rebound_stored::migrations::scenario_format::without_format;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialJudgement, TrialRemark, TrialResult};
 use rebound_trial::measure::MeasuredTrial;
@@ -174,7 +175,7 @@ impl DrillEvidence {
     /// Returns the run as `rebound replay` will load it. A checkpoint stores no plan or binary.
     pub fn load(&self, drill: &str, version: &'static Behaviour) -> Option<RunSpec> {
         let text = self.scenario.to_string();
-        let hash = xxh3_64(text.as_bytes()) as u32;
+        let hash = xxh3_64(without_format(&self.scenario).to_string().as_bytes()) as u32;
         let file = Path::new(OUTPUT_FOLDER).join(format!("{drill}-{hash:08x}.json"));
 
         let plan = parse(&text, &file.to_string_lossy()).ok()?;

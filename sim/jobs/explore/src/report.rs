@@ -1,6 +1,7 @@
 //! The report of the model checker: its bounds, and a verdict for each check.
 
 use rebound_sim::results::CheckId;
+use rebound_sim::scenario::FormerDefaults;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -15,6 +16,9 @@ pub struct ExploreReport {
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
+    /// The values that the scenario has taken from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
+    pub former_defaults: FormerDefaults,
     /// The behaviour that nodes follow.
     #[serde(rename = "behaviour")]
     pub version: String,

@@ -230,6 +230,7 @@ fn search(
     Ok(ExploreReport {
         schema: ExploreReport::SCHEMA.to_owned(),
         scenario: options.plan.name.clone(),
+        former_defaults: options.plan.former_defaults(&[options.version]),
         version: options.version.name.to_owned(),
         bounds,
         states: checker.unique_state_count() as u64,

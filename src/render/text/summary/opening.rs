@@ -61,6 +61,7 @@ impl SummaryOpening {
         if report.has_untested_rule() {
             caveats.push(UNTESTED_RULE.to_owned());
         }
+        caveats.extend(report.former_defaults.notice());
         SummaryOpening {
             caveats,
             impact: totals.describe_impact(),
@@ -184,6 +185,7 @@ impl SummaryOpening {
             .filter(|step| step.failed > 0 || step.applied == 0);
         let steps = steps.sorted_by_key(|step| std::cmp::Reverse(step.failed));
         caveats.extend(steps.take(EXPLAINED_STEPS).map(step_count));
+        caveats.extend(report.former_defaults.notice());
         caveats
     }
 }

@@ -6,9 +6,10 @@ use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::client::{ClientLibraryPreset, preset};
 use rebound_sim::results::{CheckId, ClientGroupReport, RunReport, WriteCounts};
-use rebound_sim::scenario::default_preset;
 use rebound_sim::scenario::{Action, ClientGroup, Plan, floating_version_notice};
+use rebound_sim::scenario::{ScenarioOverride, default_preset};
 use rebound_sim::valkey::{Behaviour, Command, RuleMoment, is_newer_than_model, nearest_version};
+use rebound_stored::migrations::library_names::{former_meaning, library_of};
 use rebound_view::join_names;
 
 use crate::render::text::format::count;
@@ -53,6 +54,7 @@ pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> 
     let mut warnings: Vec<_> = proposal(plan).into_iter().collect();
     warnings.extend(model_limits::warning(plan, versions.simulated));
     warnings.extend(ignored_sentinels(plan));
+    warnings.extend(ignored_redirects(plan));
     warnings.extend(programs::warnings(&plan.program_reports()));
     // Real servers have their own versions, whatever the scenario names.
     if versions
@@ -148,6 +150,29 @@ fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
             join_names(&groups)
         )
     })
+}
+
+/// Warns of each library whose name stood for a client with redirects in format 1. A scenario that
+/// states its format, or sets the library on the command line, is known to mean today's.
+fn ignored_redirects(plan: &Plan) -> Vec<String> {
+    let sets_library = |change: &ScenarioOverride| matches!(change.key(), "library" | "preset");
+    if plan.document.format.is_some() || plan.overrides.iter().any(sets_library) {
+        return Vec::new();
+    }
+
+    let groups = plan.modelled_groups().iter().enumerate();
+    let warnings = groups.filter_map(|(index, group)| {
+        let name = library_of(&plan.written["clients"][index])?;
+        let former = former_meaning(name)?;
+        let has_lost_redirects = preset(former)?.policy().capa && !group.policy.capa;
+        has_lost_redirects.then(|| {
+            format!(
+                "The library \"{name}\" follows no redirect. In earlier releases that name meant \
+                 \"{former}\", which does. State \"format\": 2 to confirm."
+            )
+        })
+    });
+    warnings.unique().collect()
 }
 
 fn major_version(version: &str) -> Option<u32> {

@@ -239,6 +239,7 @@ impl TraceRecorder {
             scenario_hash: format!("{:032x}", plan.hash),
             version: version.name.to_owned(),
             not_compared: plan.not_compared(version),
+            former_defaults: plan.former_defaults(&[version]),
             stated_rule: plan.stated_rule().map(ToString::to_string),
             real_servers,
             model: MODEL.to_owned(),

@@ -12,6 +12,7 @@ use super::resyncs::ResyncCounts;
 use super::service::ClientGroupReport;
 use super::steps::{BudgetExhaustion, StepReport};
 use super::{CallCounts, CheckId, ClientTraffic, Owner, RunHarm};
+use crate::scenario::FormerDefaults;
 use crate::scenario::programs::ProgramReport;
 use rebound_client::ClientId;
 use strum::IntoStaticStr;
@@ -61,6 +62,9 @@ pub struct RunReport {
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
+    /// The values that the scenario has taken from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
+    pub former_defaults: FormerDefaults,
     /// Hash of the scenario file, 32 hexadecimal digits.
     pub scenario_hash: String,
     /// The behaviour that nodes followed.

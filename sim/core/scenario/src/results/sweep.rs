@@ -16,6 +16,7 @@ use super::run::{
 use super::service::ClientGroupReport;
 use super::steps::{BudgetExhaustion, StepSweepSummary};
 use super::{CheckId, NotableRuns, OwnerTally};
+use crate::scenario::FormerDefaults;
 
 /// The report of a sweep: `rebound sweep --format json`.
 ///
@@ -28,6 +29,9 @@ pub struct SweepReport {
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
+    /// The values that the scenario has taken from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
+    pub former_defaults: FormerDefaults,
     /// The scenario's path, as given on the command line. Empty in older reports.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub scenario_path: String,

@@ -22,6 +22,7 @@ use super::sweep::{
     VerdictCounts,
 };
 use super::{CheckId, NotableRuns, OwnerTally, RealServersReport};
+use crate::scenario::FormerDefaults;
 
 /// The maximum length of each list of seeds with trace hashes.
 const MAX_LISTED: usize = 10;
@@ -80,6 +81,8 @@ pub struct SweepTally {
     runs_with_counted_hand_overs: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     stated_rule: Option<String>,
+    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
+    former_defaults: FormerDefaults,
     /// The runs that left the stated rule untested, and the lowest of them that are not flagged.
     #[serde(default)]
     untested_runs: u64,
@@ -163,6 +166,7 @@ impl SweepTally {
         self.hand_overs.add(run.hand_overs.unwrap_or_default());
         self.runs_with_counted_hand_overs += 1;
         self.stated_rule.clone_from(&run.stated_rule);
+        self.former_defaults.clone_from(&run.former_defaults);
         self.commands.add(&run.commands);
         self.add_clients(&run.clients, &run.errors);
         self.add_resyncs(&run.resyncs);
@@ -210,6 +214,9 @@ impl SweepTally {
         self.hand_overs.add(other.hand_overs);
         self.runs_with_counted_hand_overs += other.runs_with_counted_hand_overs;
         self.stated_rule = self.stated_rule.take().or(other.stated_rule);
+        if self.former_defaults.is_empty() {
+            self.former_defaults = other.former_defaults;
+        }
         self.commands.add(&other.commands);
         self.add_clients(&other.clients, &other.errors);
         self.add_groups(&other.groups);
@@ -366,6 +373,7 @@ impl SweepTally {
             version: of.version.to_owned(),
             not_compared: of.not_compared,
             stated_rule: self.stated_rule.clone(),
+            former_defaults: self.former_defaults.clone(),
             real_servers: None,
             model: MODEL.to_owned(),
             seeds: SweepSeedCoverage {
@@ -599,6 +607,7 @@ mod tests {
             lost_messages: Vec::new(),
             bounced_clients: None,
             stated_rule: None,
+            former_defaults: Default::default(),
             hand_overs: None,
             harm: None,
             findings: Vec::new(),

@@ -1,12 +1,13 @@
 //! The fields that a saved scenario spells out, so that it keeps its meaning if their defaults change.
 //!
-//! These are `version`, `save`, `sentinel.version`, each `library`, and `phases`. Releases up to
-//! `905181a` omitted them and had other defaults, which [`state_former`] writes into their scenarios.
+//! These are `version`, `save`, `sentinel.version`, each `library`, and `phases`. Format 1 has
+//! other defaults for them, which [`state_former`] writes into a scenario.
 
 use rebound_engine::{Duration, RunLimits, Time};
 use rebound_server::sentinel::Release;
 use rebound_server::valkey::{Base, Behaviour};
-use rebound_stored::migrations::scenario::{has_former_defaults, rename_former_libraries};
+use rebound_stored::migrations::library_names::{former_meaning, rename_libraries, successor};
+use rebound_stored::migrations::scenario_format::{self, ScenarioFormat};
 use serde_json::{Value, json};
 
 use super::error::FieldError;
@@ -38,15 +39,17 @@ pub fn spell_out(document: &mut Value) {
     }
 }
 
+/// Marks a normalized scenario that is about to be saved as one in today's format.
+pub fn state_format(document: &mut Value) {
+    rename_libraries(document, successor);
+    document[scenario_format::FIELD] = ScenarioFormat::Current.number().into();
+}
+
 impl Plan {
     /// Returns the scenario with the defaults that it has in a run under `version`.
     pub fn spelled_out(&self, version: &Behaviour) -> Value {
         let mut document = Value::clone(&self.written);
-        // The former defaults are spelled out already, so its source must not select them again.
-        if has_former_defaults(&document) {
-            let source = document["source"].as_str().unwrap_or_default();
-            document["source"] = format!("From an earlier release: {source}").into();
-        }
+        state_format(&mut document);
 
         state(&mut document["version"], self.version.name);
         state_save(self, &mut document, DEFAULT_SAVE_POINTS);
@@ -85,10 +88,10 @@ impl Plan {
     }
 }
 
-/// Returns a normalized scenario with the meaning that it had up to `905181a`.
+/// Returns a normalized scenario with the meaning that it has in format 1.
 pub(super) fn state_former(document: &Value) -> Result<Value, FieldError> {
     let mut document = document.clone();
-    rename_former_libraries(&mut document);
+    rename_libraries(&mut document, former_meaning);
     if document.is_object() {
         state(&mut document["version"], Base::V8_0_0Rc1.name());
     }

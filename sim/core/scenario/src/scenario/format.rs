@@ -67,6 +67,10 @@ pub struct ScenarioFile {
     pub schema: Option<String>,
     /// The scenario's name, as in reports.
     pub name: String,
+    /// The format: 2, or 1 for the defaults and the libraries' names of releases up to `905181a`.
+    /// Default 2, unless the file has the form in which such a release saved it.
+    #[schemars(range(min = 1, max = 2))]
+    pub format: Option<u64>,
     /// A description for readers. Ignored.
     pub description: Option<String>,
     /// The origin, such as an issue, a report or a measurement. Ignored.

@@ -9,20 +9,22 @@ use std::sync::Arc;
 use rebound_engine::CompactSort;
 use rebound_server::valkey::NodeId;
 use rebound_stored::decode;
+use rebound_stored::migrations::library_names::{rename_libraries, successor};
 use rebound_stored::migrations::scenario::{hashed_text, stored_hash};
+use rebound_stored::migrations::scenario_format::{ScenarioFormat, without_format_line};
 use serde_json::Value;
 use serde_json::error::Category;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::error::{FieldError, ScenarioError};
 use super::format::ScenarioFile;
-use super::normalize::{NormalizationResult, normalize};
+use super::normalize::{NormalizationResult, normalize, normalize_in};
 use super::plan::Plan;
 use super::programs::requests::RequestNames;
 use super::recovery::independent_errors;
 use super::steps::{self, StepSpec};
 use super::syntax::{self, FORMATS, line_and_column};
-use super::{defaults, json_path, nulls, resolve};
+use super::{defaults, json_path, nulls, removed_libraries, resolve};
 
 /// The maximum size of a scenario file: 16 MiB, enough for the choices of a run with a thousand
 /// clients. A larger file is refused without being read to its end.
@@ -134,10 +136,19 @@ pub fn validate_document(document: &Value, path_for_messages: &str) -> Result<Pl
 /// Returns the hash of a scenario's `bytes`, or that of its `normalized` document if it has a
 /// password. Reports show the hash, and it must not allow guessing a password.
 fn scenario_hash(bytes: &[u8], normalized: &Value, spelling: &NormalizationResult) -> u128 {
-    if spelling.removed_password || spelling.client_secret.is_some() {
+    let hash = if spelling.removed_password || spelling.client_secret.is_some() {
         xxh3_128(hashed_text(normalized).as_bytes())
+    } else if let Some(format) = spelling.stated_format {
+        stored_hash(xxh3_128(&without_format_line(bytes, format)))
     } else {
         stored_hash(xxh3_128(bytes))
+    };
+
+    // A stated format counts only if it changes the meaning, so stored results outlive its addition.
+    if spelling.format() == spelling.implied_format {
+        hash
+    } else {
+        xxh3_128(format!("{hash:032x} {}", spelling.format().number()).as_bytes())
     }
 }
 
@@ -176,8 +187,11 @@ fn parse_bytes(
 
     let mut errors = Vec::new();
     let mut document = tree.to_value("", &mut errors);
-    let mut spelling = normalize(&mut document);
+    let mut spelling = normalize_in(&mut document, syntax::notation(text, &tree));
     errors.append(&mut spelling.errors);
+    if spelling.stated_format == Some(ScenarioFormat::Current) {
+        errors.extend(removed_libraries::errors_in(&document));
+    }
     errors.truncate(MAX_SPELLING_ERRORS);
     let hash = scenario_hash(bytes, &document, &spelling);
 
@@ -211,18 +225,21 @@ fn parse_bytes(
     Err(errors)
 }
 
-/// Validates a normalized document under the defaults of the release that has written it.
+/// Validates a normalized document under the defaults of its format.
 fn validate_stored(
     document: &Value,
     spelling: &NormalizationResult,
     file: &str,
     hash: u128,
 ) -> Result<Plan, FieldError> {
-    if spelling.has_former_defaults {
-        validate(&defaults::state_former(document)?, file, hash)
-    } else {
-        validate(document, file, hash)
+    if spelling.format() == ScenarioFormat::Current {
+        return validate(document, file, hash);
     }
+
+    let stated = defaults::state_former(document)?;
+    let mut plan = validate(&stated, file, hash)?;
+    plan.former_defaults.add_differences("", document, &stated);
+    Ok(plan)
 }
 
 /// Validates a normalized document, in which a field that is `null` counts as omitted.
@@ -316,6 +333,13 @@ fn check_size(bytes: usize) -> Result<(), String> {
 fn deserialize(
     document: &Value,
 ) -> Result<ScenarioFile, serde_path_to_error::Error<serde_json::Error>> {
+    // The written document keeps a removed name, because the former defaults may still be applied to
+    // it, and they give its successor another meaning.
+    let mut document = Cow::Borrowed(document);
+    if !removed_libraries::errors_in(&document).is_empty() {
+        rename_libraries(document.to_mut(), successor);
+    }
+
     serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(
         &document.to_string(),
     ))

@@ -22,6 +22,7 @@ mod exercise;
 pub mod external_clients;
 mod fault_names;
 mod format;
+mod former_defaults;
 mod identity;
 pub mod intervention;
 mod json_path;
@@ -41,6 +42,7 @@ pub mod programs;
 mod real;
 mod recovery;
 mod removal;
+mod removed_libraries;
 mod replay_command;
 pub mod request;
 mod reshard;
@@ -66,12 +68,13 @@ pub use action::{
 pub use action_text::describe_connections;
 pub use budget::EventBudgetRates;
 pub use config_line::{quote_config_word, split_config_line, unquote};
-pub use defaults::{DEFAULT_SAVE_POINTS, spell_out};
+pub use defaults::{DEFAULT_SAVE_POINTS, spell_out, state_format};
 pub use dns::{DnsFault, DnsPlan, DnsRecord, DnsTarget};
 pub use error::{ScenarioError, reword_serde_error};
 pub use exercise::{CommandFamily, ExercisePlan};
 pub use fault_names::fault_names;
 pub use format::{RestartRole, ScenarioFile};
+pub use former_defaults::FormerDefaults;
 pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddressMode};
 pub use live_support::{
     LIVE_FALLBACK, LiveUnsupportedFeature, live_obstacles, live_obstacles_except_random_faults,
@@ -82,7 +85,7 @@ pub use load::{
 pub use managed_service::ManagedService;
 pub use names::{DisplayNames, HostRole};
 pub use normalize::{is_sentinel_setting, setting_name};
-pub use overrides::ScenarioOverride;
+pub use overrides::{ScenarioOverride, hash_with};
 pub use passwords::{mask_passwords, sha256};
 pub use percentage::{Chance, LossRate, Percentage};
 pub use plan::{
@@ -94,6 +97,7 @@ pub use plan::{
 pub use rebound_server::text::QuotedName;
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{defect_named, version_named};
+pub use removed_libraries::removed_library;
 pub use string_or_object::ClientPolicySpec;
 pub use syntax::to_yaml::to_yaml;
 pub use validation_status::floating_version_notice;

@@ -19,7 +19,8 @@ use rebound_server::text::quoted;
 use rebound_server::valkey::{
     Behaviour, Config, ConfigSetting, Parameter, canonical_version, parse_bytes,
 };
-use rebound_stored::migrations::scenario::{has_former_defaults, migrate};
+use rebound_stored::migrations::scenario::migrate;
+use rebound_stored::migrations::scenario_format::{self, ScenarioFormat, ScenarioNotation};
 
 type JsonObject = Map<String, Value>;
 
@@ -47,8 +48,9 @@ pub(super) struct NormalizationResult {
     /// The errors, at written paths.
     pub errors: Vec<FieldError>,
     pub removed_password: bool,
-    /// `true` if an earlier release has written the scenario, so that its defaults apply.
-    pub has_former_defaults: bool,
+    pub stated_format: Option<ScenarioFormat>,
+    /// The format that the scenario has if it states none.
+    pub implied_format: ScenarioFormat,
     pub client_secret: Option<AccountSecret>,
     /// `true` if the nodes could not be generated, so that validation would only report their
     /// absence.
@@ -58,13 +60,24 @@ pub(super) struct NormalizationResult {
 
 /// Rewrites `document` in canonical form. It leaves invalid values for validation to report.
 pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
+    normalize_in(document, ScenarioNotation::Json)
+}
+
+/// Like [`normalize`], for a document that was read from a text in `notation`.
+pub(super) fn normalize_in(
+    document: &mut Value,
+    notation: ScenarioNotation,
+) -> NormalizationResult {
     let mut state = NormalizationResult {
-        has_former_defaults: has_former_defaults(document),
+        stated_format: ScenarioFormat::stated_in(document),
+        implied_format: ScenarioFormat::implied_by(document, notation),
         ..NormalizationResult::default()
     };
     let empty_sections = remove_empty_switches(document);
-    if !state.has_former_defaults {
-        state.errors = empty_sections;
+    match state.format() {
+        // Loading states the former defaults, so a copy of the document must not select them again.
+        ScenarioFormat::Former => *document = scenario_format::without_format(document),
+        ScenarioFormat::Current => state.errors = empty_sections,
     }
 
     for field in migrate(document) {
@@ -138,6 +151,10 @@ fn list_entries<'d>(
 }
 
 impl NormalizationResult {
+    pub(super) fn format(&self) -> ScenarioFormat {
+        self.stated_format.unwrap_or(self.implied_format)
+    }
+
     /// Returns `path` with the keys that the author wrote.
     pub(crate) fn written_path(&self, path: &str) -> String {
         let unexpanded = self.node_origins.written_path(path);

@@ -4,6 +4,7 @@ use std::str::FromStr;
 use std::sync::{Arc, LazyLock};
 
 use derive_more::Display;
+use rebound_stored::migrations::library_names::find_removed;
 use rebound_stored::migrations::scenario::current_name;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -24,6 +25,7 @@ use super::plan::{Plan, SENTINEL};
 use super::programs::NO_SCENARIO;
 use super::programs::held_request::HeldRequest;
 use super::removal::{Removal, remove_steps};
+use super::removed_libraries::removed_library;
 use super::resolve::{STANDALONE_PRESET, default_preset};
 use super::syntax::plain_scalar;
 use rebound_client::{Policy, Workload};
@@ -93,6 +95,23 @@ impl FromStr for ScenarioOverride {
 
     /// An error never quotes the value, which may be a password.
     fn from_str(text: &str) -> Result<ScenarioOverride, String> {
+        let change = ScenarioOverride::from_stored(text)?;
+        match change
+            .removed_name()
+            .and_then(|(name, _)| removed_library(name))
+        {
+            Some(message) => Err(message),
+            None => Ok(change),
+        }
+    }
+}
+
+impl ScenarioOverride {
+    /// Parses an override in a stored file, where a library may have a name that was removed since.
+    ///
+    /// # Errors
+    /// As `from_str`.
+    pub fn from_stored(text: &str) -> Result<ScenarioOverride, String> {
         let (name, value) = text.split_once('=').unwrap_or((text, ""));
         let name = name.trim();
         let value = value.trim();
@@ -118,6 +137,22 @@ impl FromStr for ScenarioOverride {
         };
         change.conceal_passwords()?;
         Ok(change)
+    }
+
+    /// Returns a stored override as today's command line spells it, if that differs.
+    pub fn respell(stored: &str) -> Option<String> {
+        let mut change = ScenarioOverride::from_stored(stored).ok()?;
+        let (removed, successor) = change.removed_name()?;
+        change.value = change.value.replace(removed, successor);
+        Some(change.to_string())
+    }
+
+    /// Returns the removed name of a library that this sets, and its successor.
+    fn removed_name(&self) -> Option<(&str, &'static str)> {
+        let found = find_removed(&self.value)?;
+        let sets_library =
+            matches!(self.field(), OverrideField::Client(path) if path[0] == "library");
+        sets_library.then_some(found)
     }
 }
 
@@ -623,6 +658,13 @@ fn remove(place: &mut Value, path: &[&str]) {
     }
 }
 
+/// Returns the hash of the scenario with `hash` after `overrides`.
+pub fn hash_with(hash: u128, overrides: &[impl std::fmt::Display]) -> u128 {
+    overrides.iter().fold(hash, |hash, change| {
+        xxh3_128(format!("{hash:032x} {change}").as_bytes())
+    })
+}
+
 impl Plan {
     /// Returns the request that the last such override holds back.
     pub fn held_request(&self) -> Option<HeldRequest> {
@@ -662,10 +704,17 @@ impl Plan {
         };
 
         let mut document = Value::clone(&self.written);
+        let mut former_defaults = self.former_defaults.clone();
         // A printed command can remove hundreds of steps, so those go in one edit.
         let removes_step = |change: &ScenarioOverride| change.removed_step().is_some();
         for group in overrides.chunk_by(|last, next| removes_step(last) && removes_step(next)) {
             let applied = match group {
+                [change] if *change == ScenarioOverride::former_defaults() => {
+                    let written = document.clone();
+                    let applied = change.apply(&mut document);
+                    former_defaults.add_differences("", &written, &document);
+                    applied
+                }
                 [change] => change.apply(&mut document),
                 removals => {
                     let steps = removals.iter().filter_map(ScenarioOverride::removed_step);
@@ -675,10 +724,14 @@ impl Plan {
             applied.map_err(|why| fail(&group[..1], FieldError::new("", why)))?;
         }
 
-        let hash = self.hash_with(overrides);
+        former_defaults.retain_those_in(&mut document);
+
+        let hash = hash_with(self.hash, overrides);
         let mut plan =
             validate(&document, &self.path, hash).map_err(|error| fail(overrides, error))?;
         plan.overrides = [&self.overrides, overrides].concat();
+        plan.file_hash = self.file_hash;
+        plan.former_defaults = former_defaults;
         plan.client_secret.clone_from(&self.client_secret);
         // `stale-read=yes` repeats a run of `compare`, so it does not count as the scenario's choice.
         Arc::make_mut(&mut plan.document).checks.stale_read.enabled &=
@@ -702,15 +755,9 @@ impl Plan {
         for index in indices {
             plan.timeline[*index].make_idle();
         }
-        plan.hash = self.hash_with(&removals);
+        plan.hash = hash_with(self.hash, &removals);
         plan.overrides.extend(removals);
         Ok(plan)
-    }
-
-    fn hash_with(&self, overrides: &[ScenarioOverride]) -> u128 {
-        overrides.iter().fold(self.hash, |hash, change| {
-            xxh3_128(format!("{hash:032x} {change}").as_bytes())
-        })
     }
 
     /// Returns the overrides as text, as reports and checkpoints store them: `KEY=VALUE` for each

@@ -8,6 +8,7 @@ use super::dns::DnsPlan;
 use super::dns_format::ProxyHealthCheck;
 use super::external_clients::RecordedClients;
 use super::format::ScenarioFile;
+use super::former_defaults::FormerDefaults;
 use super::lifecycle::StepWait;
 use super::managed_service::ManagedService;
 use super::overrides::ScenarioOverride;
@@ -40,6 +41,10 @@ pub struct Plan {
     pub overrides: Vec<ScenarioOverride>,
     /// Hash of the scenario file's contents and of the overrides.
     pub hash: u128,
+    /// Hash of the scenario file's contents alone.
+    pub file_hash: u128,
+    /// The values in `document` that are defaults of format 1.
+    pub(super) former_defaults: FormerDefaults,
     /// The scenario as its author stated it, with the overrides applied.
     pub document: Arc<ScenarioFile>,
     /// The same as JSON, which keeps the spelling of values and omits the defaults. It is only for

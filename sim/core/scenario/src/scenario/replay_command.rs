@@ -6,6 +6,7 @@ use rebound_server::text::{shell_path, shell_word};
 use rebound_server::valkey::Behaviour;
 
 use super::Plan;
+use super::overrides::ScenarioOverride;
 use super::programs::split_program_option;
 
 /// Returns the `rebound replay` command for a run.
@@ -33,11 +34,24 @@ pub fn scenario_arguments(path: &str, overrides: &[String]) -> String {
 
 /// Returns an option for each override, after a space.
 fn option_words(overrides: &[String]) -> String {
-    let options = overrides.iter().map(|text| {
+    let mut words = String::new();
+    let mut respelled = String::new();
+    for text in overrides {
+        if let Some(current) = ScenarioOverride::respell(text) {
+            let option = format!(" --set {}", shell_word(&current));
+            words += &option;
+            respelled += &option;
+            continue;
+        }
+
         let (option, value) = split_program_option(text).unwrap_or(("--set", text));
-        format!(" {option} {}", shell_word(value))
-    });
-    options.collect()
+        words += &format!(" {option} {}", shell_word(value));
+        // The former defaults give the successor of a removed name another meaning.
+        if *text == ScenarioOverride::former_defaults().to_string() {
+            words += &respelled;
+        }
+    }
+    words
 }
 
 impl Plan {

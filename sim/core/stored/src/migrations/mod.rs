@@ -14,7 +14,9 @@
 pub mod audit;
 pub mod checkpoint;
 pub mod figures;
+pub mod library_names;
 pub mod outage;
 pub mod reproducer;
 pub mod scenario;
+pub mod scenario_format;
 pub mod schedule;

@@ -1,9 +1,14 @@
 //! Scenarios that a search or a test has saved to reproduce one run.
 
-/// Returns the seed and the symptom in a scenario's `description`. Releases up to `03f6ffe` did not
-/// write the field `reproduces`.
-pub fn seed_and_symptom(description: &str) -> Option<(&str, &str)> {
-    let (_, rest) = description.split_once("With --seed ")?;
+/// Returns the seed and the symptom of a scenario that an audit or a fault search has saved up to
+/// `03f6ffe`, which did not write the field `reproduces`.
+pub fn seed_and_symptom<'d>(source: &str, description: &'d str) -> Option<(&'d str, &'d str)> {
+    let writers = ["Found by rebound audit", "Found by rebound sweep --swarm"];
+    if !writers.iter().any(|writer| source.starts_with(writer)) {
+        return None;
+    }
+
+    let rest = description.strip_prefix("With --seed ")?;
     let (seed, rest) = rest.split_once(" it shows ")?;
     // A fault search adds the order of redirects after a comma.
     Some((seed, rest.split_once(['.', ','])?.0))

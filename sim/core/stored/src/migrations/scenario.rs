@@ -1,7 +1,8 @@
 //! Scenarios. Releases up to `905181a` wrote five fields under other names, and hashed those names.
-//! They also had other defaults, and other names for three libraries.
 
 use serde_json::{Map, Value};
+
+use super::scenario_format::without_format;
 
 /// The former name of each field, and today's. The first entry of a field is the one that was written.
 const RENAMED: [(&str, &str); 7] = [
@@ -21,21 +22,6 @@ const PPM_PER_PERCENT: f64 = 10_000.0;
 /// A line for each built-in scenario whose fields were renamed: the hash of its text since then, the
 /// hash before, and its name.
 const CONVERTED_TEXTS: &str = include_str!("scenario_hashes.txt");
-
-/// The beginnings of `source` in the YAML files that `905181a` wrote.
-const FORMER_SOURCES: [&str; 2] = ["Shrunk from ", "rebound init --drill "];
-
-/// The former name of each library whose name has another meaning today, and today's.
-const FORMER_LIBRARIES: [(&str, &str); 5] = [
-    ("rueidis", "rueidis-redirect"),
-    (
-        "stackexchange-redis-sentinel",
-        "stackexchange-redis-2-sentinel",
-    ),
-    ("valkey-go", "valkey-go-redirect"),
-    ("valkey-java", "valkey-java-redirect"),
-    ("valkey-py", "valkey-py-redirect"),
-];
 
 /// A field that a document had under its former name.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,43 +63,16 @@ pub fn migrate(document: &mut Value) -> Vec<FormerField> {
     migrated
 }
 
-/// Returns whether a scenario, before [`migrate`], is from a release up to `905181a`. Every JSON file
-/// that those wrote has the former name of `version`.
-pub fn has_former_defaults(document: &Value) -> bool {
-    let source = document["source"].as_str().unwrap_or_default();
-    let mut groups = document["clients"].as_array().into_iter().flatten();
-    document.get("behaviour").is_some()
-        || document.get("behavior").is_some()
-        || groups.any(|group| group.get("policy").is_some())
-        || FORMER_SOURCES.iter().any(|start| source.starts_with(start))
-}
-
-/// Gives the libraries of a scenario that [has former defaults](has_former_defaults) today's names.
-pub fn rename_former_libraries(document: &mut Value) {
-    let groups = document.get_mut("clients").and_then(Value::as_array_mut);
-    for group in groups.into_iter().flatten() {
-        let name = match group.get_mut("library") {
-            Some(Value::Object(library)) => library.get_mut("preset"),
-            library => library,
-        };
-        if let Some(name) = name
-            && let Some((_, current)) = FORMER_LIBRARIES.iter().find(|(former, _)| name == former)
-        {
-            *name = (*current).into();
-        }
-    }
-}
-
 /// Returns today's name of a field, for the stored keys of `--set`.
 pub fn current_name(field: &str) -> &str {
     let renamed = RENAMED.iter().find(|(former, _)| *former == field);
     renamed.map_or(field, |(_, current)| current)
 }
 
-/// Returns the text that the hash of a document covers. It has the former names, so that stored
-/// hashes still match.
+/// Returns the text that the hash of a document covers. It has the former names and no `format`,
+/// so that stored hashes still match.
 pub fn hashed_text(document: &Value) -> String {
-    let mut document = document.clone();
+    let mut document = without_format(document);
     visit_renamable(&mut document, &mut |_, object, fields| {
         for (former, current) in RENAMED {
             if fields.contains(&current)

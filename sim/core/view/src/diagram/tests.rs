@@ -63,6 +63,7 @@ fn report() -> RunReport {
         lost_messages: Vec::new(),
         bounced_clients: None,
         stated_rule: None,
+        former_defaults: Default::default(),
         hand_overs: None,
         harm: None,
     }

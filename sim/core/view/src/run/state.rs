@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use rebound_sim::scenario::FormerDefaults;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +23,9 @@ pub struct RunStateReport {
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
+    /// The values that the scenario has taken from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
+    pub former_defaults: FormerDefaults,
     /// The behaviour that nodes followed.
     #[serde(rename = "behaviour")]
     pub version: String,
@@ -192,6 +196,7 @@ impl RunState {
         RunStateReport {
             schema: RunStateReport::SCHEMA.to_owned(),
             scenario: self.names().scenario().to_owned(),
+            former_defaults: FormerDefaults::default(),
             version: self.version.name.to_owned(),
             seed: seed.to_string(),
             at_ns: self.at.nanos(),

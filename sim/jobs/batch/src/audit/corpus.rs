@@ -9,7 +9,7 @@ use rebound_engine::CompactSort;
 use rebound_generate::setup::LearnedSequence;
 use rebound_pool::sinks::coverage::RunCoverage;
 use rebound_sim::real::test_suite::LearnedCommand;
-use rebound_sim::scenario::can_send;
+use rebound_sim::scenario::{can_send, state_format};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
@@ -185,6 +185,7 @@ impl AuditCorpus {
             return Ok(false);
         }
         let identity = format!("{}{:?}", run.scenario, run.features);
+        state_format(&mut run.scenario);
         self.write("run", &identity, &CorpusFile::Run(run))
             .map(|()| true)
     }

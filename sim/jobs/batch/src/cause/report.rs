@@ -3,6 +3,7 @@
 use rebound_diagnosis::words::count;
 use rebound_engine::{ChoiceValue, CompactSort};
 use rebound_sim::results::{Finding, FindingSignature, Recurrence, RunReport};
+use rebound_sim::scenario::FormerDefaults;
 use rebound_view::StoryLine;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -18,6 +19,9 @@ pub struct RootCauseReport {
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
+    /// The values that the scenario has taken from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
+    pub former_defaults: FormerDefaults,
     /// The behaviour that nodes follow.
     #[serde(rename = "behaviour")]
     pub version: String,
@@ -157,6 +161,7 @@ impl RootCauseReport {
         RootCauseReport {
             schema: "rebound.cause/1".to_owned(),
             scenario: run.scenario.clone(),
+            former_defaults: run.former_defaults.clone(),
             version: run.version.clone(),
             seed: run.seed.clone(),
             same: FindingSignature::of(finding),

@@ -297,6 +297,7 @@ mod tests {
             lost_messages: Vec::new(),
             bounced_clients: None,
             stated_rule: None,
+            former_defaults: Default::default(),
             hand_overs: None,
             harm: None,
         }

@@ -146,6 +146,9 @@ impl RegressionFile {
             }
         }
         schedule_files::load(path, &mut file.regressions)?;
+        for entry in &mut file.regressions {
+            entry.rename_removed_libraries();
+        }
         Ok(file.regressions)
     }
 
@@ -384,13 +387,43 @@ impl RegressionEntry {
 
     /// Returns `plan` with the defaults under which the seed was kept.
     pub(crate) fn with_its_defaults(&self, plan: Plan) -> Plan {
-        let model = self
-            .other_model_error()
-            .and_then(|model| model.parse().ok());
-        if model.is_some_and(|model: u32| model <= MODEL_WITH_FORMER_DEFAULTS) {
+        let has_them = plan
+            .overrides
+            .contains(&ScenarioOverride::former_defaults());
+        if self.has_model_with_former_defaults() && !has_them {
             plan.under_former_defaults().unwrap_or(plan)
         } else {
             plan
+        }
+    }
+
+    fn has_model_with_former_defaults(&self) -> bool {
+        let model = self
+            .other_model_error()
+            .and_then(|model| model.parse().ok());
+        model.is_some_and(|model: u32| model <= MODEL_WITH_FORMER_DEFAULTS)
+    }
+
+    /// Replaces the removed names of libraries in `set` by their successors.
+    fn rename_removed_libraries(&mut self) {
+        let mut respelled = Vec::new();
+        for text in &mut self.set {
+            if let Some(current) = ScenarioOverride::respell(text) {
+                text.clone_from(&current);
+                respelled.push(current);
+            }
+        }
+        if respelled.is_empty() {
+            return;
+        }
+
+        // The former defaults give a successor another meaning, so it is set again after them.
+        let former = ScenarioOverride::former_defaults().to_string();
+        if self.has_model_with_former_defaults() {
+            self.set.push(former.clone());
+        }
+        if self.set.contains(&former) {
+            self.set.append(&mut respelled);
         }
     }
 

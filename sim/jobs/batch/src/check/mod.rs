@@ -246,6 +246,7 @@ pub fn check(
         report: CheckReport {
             skipped: selection.skipped,
             warnings,
+            former_defaults: report::ScenarioFormerDefaults::of(&items),
             harm_changes: harm_changes.cloned().collect(),
             smallest_clean_sample: samples::smallest_clean(&items, &judged),
             ..CheckReport::new(judged.iter().map(|judged| judged.item.clone()).collect())

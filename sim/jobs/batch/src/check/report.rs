@@ -1,12 +1,14 @@
 //! The report of `rebound check`.
 
 use rebound_sim::results::{MODEL, ScenarioTestResult, ScenarioTestTotals};
+use rebound_sim::scenario::FormerDefaults;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::baseline::KeptHarmChange;
 use super::retest::RetestedSeed;
 use super::selection::SkippedFile;
+use super::tasks::RegressionTask;
 use super::versions::KeptVersionWarning;
 
 /// The result of `rebound check --format json`.
@@ -25,6 +27,9 @@ pub struct CheckReport {
     /// The kept seeds that run another version than their scenario names. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<KeptVersionWarning>,
+    /// The scenarios that have taken values from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_defaults: Vec<ScenarioFormerDefaults>,
     /// The clear differences between the harm of kept seeds and their entries. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub harm_changes: Vec<KeptHarmChange>,
@@ -41,6 +46,33 @@ pub struct CheckReport {
     pub smallest_clean_sample: Option<u64>,
 }
 
+/// A scenario whose seeds or expectations were checked under the defaults of format 1.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ScenarioFormerDefaults {
+    /// The scenario's name.
+    pub scenario: String,
+    /// The values that it has taken.
+    pub values: FormerDefaults,
+}
+
+impl ScenarioFormerDefaults {
+    /// Returns those of `tasks`, each once.
+    pub(super) fn of(tasks: &[RegressionTask]) -> Vec<ScenarioFormerDefaults> {
+        let mut all = Vec::new();
+        for task in tasks {
+            let taken = ScenarioFormerDefaults {
+                scenario: task.plan.name.clone(),
+                values: task.plan.former_defaults(&[task.version]),
+            };
+            if !taken.values.is_empty() && !all.contains(&taken) {
+                all.push(taken);
+            }
+        }
+        all
+    }
+}
+
 impl CheckReport {
     /// The value of [`CheckReport::schema`].
     pub const SCHEMA: &str = "rebound.check/1";
@@ -54,6 +86,7 @@ impl CheckReport {
             items,
             skipped: Vec::new(),
             warnings: Vec::new(),
+            former_defaults: Vec::new(),
             harm_changes: Vec::new(),
             retested: Vec::new(),
             next: Vec::new(),
@@ -67,6 +100,7 @@ impl CheckReport {
         self.totals = ScenarioTestTotals::of(&self.items);
         self.skipped.extend(other.skipped);
         self.warnings.extend(other.warnings);
+        self.former_defaults.extend(other.former_defaults);
         self.harm_changes.extend(other.harm_changes);
         self.retested.extend(other.retested);
         self.next.extend(other.next);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use rebound_pool::sinks::metrics::RedirectPostponeTimeSeries;
+use rebound_sim::scenario::FormerDefaults;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -82,6 +83,9 @@ pub struct ConfidenceMethod {
 pub struct ScenarioComparison {
     /// The scenario's name.
     pub scenario: String,
+    /// The values that the scenario has taken from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
+    pub former_defaults: FormerDefaults,
     /// The scenario's path as given on the command line. Empty in reports of earlier releases.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub scenario_path: String,

@@ -42,6 +42,9 @@ pub(crate) struct CompareScenarioCheckpoint {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overrides: Vec<String>,
     pub scenario_hash: String,
+    /// The hash without the overrides. Only the state of a running job has it.
+    #[serde(skip)]
+    file_hash: u128,
     pub figures: ComparisonTallies,
 }
 
@@ -71,7 +74,12 @@ impl CheckpointedJobState for CompareCheckpointState {
     }
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
-        let theirs = self.identity();
+        let mut stored = self.clone();
+        for (theirs, ours) in stored.scenarios.iter_mut().zip(&expected.scenarios) {
+            (theirs.overrides, theirs.scenario_hash) = theirs.reference().respelled(ours.file_hash);
+        }
+
+        let theirs = stored.identity();
         let ours = expected.identity();
         let options = theirs.iter().zip(&ours);
         file.agree(options.map(|((name, theirs), (_, ours))| (*name, &**theirs, &**ours)))?;
@@ -124,6 +132,7 @@ impl CompareCheckpointState {
             scenario_path: plan.path.clone(),
             overrides: plan.override_texts(),
             scenario_hash: format!("{:032x}", plan.hash),
+            file_hash: plan.file_hash,
             figures: ComparisonTallies::new(options.versions.len()),
         });
         let names = options.versions.iter().map(|one| one.name.to_owned());

@@ -204,6 +204,8 @@ impl ComparisonTallies {
         scenario: CheckpointScenarioRef<'_>,
         plan: Option<&Plan>,
     ) -> ScenarioComparison {
+        let former_defaults = plan.map(|plan| plan.former_defaults(versions));
+
         // Time series are comparable only if their bins are equally wide.
         let widths = self
             .columns
@@ -249,6 +251,7 @@ impl ComparisonTallies {
 
         ScenarioComparison {
             scenario: scenario.name.to_owned(),
+            former_defaults: former_defaults.unwrap_or_default(),
             scenario_path: plan.map_or(scenario.path, |plan| &plan.path).to_owned(),
             overrides: scenario.overrides.to_vec(),
             scenario_hash: scenario.hash.to_owned(),

@@ -61,6 +61,7 @@ impl<'a> UnmutatedRuns<'a> {
 
         let report = ScenarioMutationResults {
             scenario: plan.name.clone(),
+            former_defaults: plan.former_defaults(&[version]),
             version: version.name.to_owned(),
             expected: written.map(|_| tally.expected()),
             unexpected: (!tally.passed()).then(|| tally.found()),

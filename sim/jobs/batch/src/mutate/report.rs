@@ -1,5 +1,6 @@
 //! The report of mutation testing.
 
+use rebound_sim::scenario::FormerDefaults;
 use rebound_sim::valkey::InjectedDefect;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -24,6 +25,9 @@ pub struct MutateReport {
 pub struct ScenarioMutationResults {
     /// The scenario's name.
     pub scenario: String,
+    /// The values that the scenario has taken from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
+    pub former_defaults: FormerDefaults,
     /// The behaviour that was mutated.
     #[serde(rename = "behaviour")]
     pub version: String,

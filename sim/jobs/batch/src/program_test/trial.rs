@@ -10,6 +10,7 @@ use rebound_sim::results::{CheckId, FindingDetail, Owner, RunHarm, UnjudgedRepea
 use rebound_sim::scenario::programs::ProgramExecution;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::{Plan, scenario_arguments};
+use rebound_stored::migrations::scenario_format::without_format;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::facts::FindingFact;
 use rebound_trial::figures::FailoverFigures;
@@ -145,7 +146,7 @@ fn diagnose(run: &TrialRun, reason: &TrialReason, followed_for: Option<Duration>
 
 /// Returns a name that no other scenario gets, so that a regression seed can refer to it.
 pub(super) fn file_name(stem: &str, scenario: &Value) -> String {
-    let hash = xxh3_64(scenario.to_string().as_bytes()) as u32;
+    let hash = xxh3_64(without_format(scenario).to_string().as_bytes()) as u32;
     format!("{stem}-{hash:08x}.json")
 }
 

@@ -53,6 +53,7 @@ pub(super) fn shrink(
     Ok(ShrinkReport {
         schema: ShrinkReport::SCHEMA.to_owned(),
         scenario: case.plan.name.clone(),
+        former_defaults: case.plan.former_defaults(&[case.version]),
         version: case.version.name.to_owned(),
         seed: case.seed.to_string(),
         same,

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rebound_sim::results::{CheckId, FindingIdentity, FindingSignature, Recurrence};
-use rebound_sim::scenario::{Removal, ScenarioOverride, validate_document};
+use rebound_sim::scenario::{FormerDefaults, Removal, ScenarioOverride, validate_document};
 use rebound_sim::trace::NoTrace;
 use rebound_view::StoryLine;
 use schemars::JsonSchema;
@@ -73,6 +73,9 @@ pub struct ShrinkReport {
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
+    /// The values that the scenario has taken from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
+    pub former_defaults: FormerDefaults,
     /// The behaviour that nodes follow.
     #[serde(rename = "behaviour")]
     pub version: String,
@@ -172,6 +175,7 @@ pub fn shrink(
     Ok(ShrinkReport {
         schema: ShrinkReport::SCHEMA.to_owned(),
         scenario: plan.name.clone(),
+        former_defaults: plan.former_defaults(&[case.version]),
         version: case.version.name.to_owned(),
         seed: case.seed.to_string(),
         before,

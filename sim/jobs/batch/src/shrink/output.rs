@@ -13,8 +13,9 @@ use super::candidate::{ShrinkCandidate, list};
 use crate::run_spec::RunSpec;
 
 /// The order of a scenario's fields. Unlisted fields follow.
-const ORDER: [&str; 20] = [
+const ORDER: [&str; 21] = [
     "name",
+    "format",
     "description",
     "source",
     "reproduces",

@@ -194,6 +194,7 @@ impl FaultSearchReport {
         // A seed alone does not repeat its run, so it cannot stand for a worst run.
         let mut sweep = SweepReport {
             overrides: plan.override_texts(),
+            former_defaults: plan.former_defaults(&[options.version]),
             notable_runs: NotableRuns::default(),
             ..tally.report(of)
         };

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use itertools::Itertools;
 use rebound_sim::client::{ClientLibraryPreset, PRESETS, preset};
 use rebound_sim::scenario::draft::ClientGroupDraft;
-use rebound_sim::scenario::{hint, quoted};
+use rebound_sim::scenario::{hint, quoted, removed_library};
 use rebound_trial::observation::PROBE_THINK;
 use serde_json::{Value, json};
 
@@ -335,6 +335,10 @@ pub(crate) fn probes(
 
 /// Returns the preset that `library` has in `mode`.
 fn preset_for(library: &str, mode: DeploymentMode) -> Result<&'static ClientLibraryPreset, String> {
+    if let Some(message) = removed_library(library) {
+        return Err(format!("--client: {message}"));
+    }
+
     let mut names = vec![library];
     if let Some(named) = preset(library) {
         names.push(named.name);

@@ -111,6 +111,7 @@ pub fn build(
     let mut scenario = sections.into_draft();
     let name = escape(options.name.as_deref().unwrap_or(drill.name()));
     scenario.set_name(&truncate(&name, 90));
+    scenario.state_format();
     scenario.set_source(&format!("Written by rebound init --drill {}", drill.name()));
     add_machine_times(&mut scenario, deployment, drill, options, notes);
     servers.assume_next_start(deployment, drill, options, notes);

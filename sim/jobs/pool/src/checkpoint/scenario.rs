@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rebound_sim::scenario::programs::split_program_option;
-use rebound_sim::scenario::{self, Plan};
+use rebound_sim::scenario::{self, Plan, ScenarioOverride, hash_with};
 
 use crate::error::Error;
 use crate::files;
@@ -26,6 +26,26 @@ impl CheckpointScenarioRef<'_> {
     /// Returns whether `plan` is this scenario, byte for byte.
     pub fn matches(&self, plan: &Plan) -> bool {
         format!("{:032x}", plan.hash) == self.hash
+    }
+
+    /// Returns the overrides and the hash that today's command line gives this scenario, if its file
+    /// has `file_hash`. They differ from the stored ones if a library's name was removed since.
+    pub fn respelled(&self, file_hash: u128) -> (Vec<String>, String) {
+        let hash_of = |overrides: &[String]| {
+            let settings = overrides.iter();
+            let settings = settings.filter(|text| split_program_option(text).is_none());
+            let settings: Vec<&String> = settings.collect();
+            format!("{:032x}", hash_with(file_hash, &settings))
+        };
+        let respell = |text: &String| ScenarioOverride::respell(text).unwrap_or(text.clone());
+        let overrides: Vec<String> = self.overrides.iter().map(respell).collect();
+
+        let hash = if hash_of(self.overrides) == self.hash {
+            hash_of(&overrides)
+        } else {
+            self.hash.to_owned()
+        };
+        (overrides, hash)
     }
 
     /// Returns whether programs took part. A stored file never starts one, so its runs cannot be
@@ -65,7 +85,10 @@ impl CheckpointScenarioRef<'_> {
     /// # Errors
     /// If one is invalid for this scenario.
     pub fn apply_overrides(&self, plan: &Plan) -> Result<Plan, Error> {
-        let overrides = self.overrides.iter().map(|text| text.parse());
+        let overrides = self
+            .overrides
+            .iter()
+            .map(|text| ScenarioOverride::from_stored(text));
         let overrides: Vec<_> = overrides.collect::<Result<_, _>>().map_err(Error::Resume)?;
         Ok(plan.with_overrides(&overrides)?)
     }

@@ -24,6 +24,9 @@ pub struct SweepCheckpointState {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overrides: Vec<String>,
     pub scenario_hash: String,
+    /// The hash without the overrides. Only the state of a running job has it.
+    #[serde(skip)]
+    file_hash: u128,
     #[serde(rename = "behaviour")]
     pub version: String,
     /// The binaries that `version` stands for, if the servers are real.
@@ -59,17 +62,19 @@ impl CheckpointedJobState for SweepCheckpointState {
     }
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
-        let [theirs, ours] = [self, expected].map(|state| state.scenario().describe_overrides());
+        let (overrides, hash) = self.scenario().respelled(expected.file_hash);
+        let stored = CheckpointScenarioRef {
+            overrides: &overrides,
+            ..self.scenario()
+        };
+
+        let [theirs, ours] = [stored, expected.scenario()].map(|one| one.describe_overrides());
         let programs = [self, expected].map(|state| state.scenario().describe_programs());
         file.agree([
             ("scenario", &*self.scenario, &*expected.scenario),
             ("--set", &theirs, &ours),
             ("program", &programs[0], &programs[1]),
-            (
-                "scenario hash",
-                &self.scenario_hash,
-                &expected.scenario_hash,
-            ),
+            ("scenario hash", &hash, &expected.scenario_hash),
             ("version", &self.version, &expected.version),
         ])?;
 
@@ -131,6 +136,7 @@ impl SweepCheckpointState {
             scenario_path: options.plan.path.clone(),
             overrides: options.plan.override_texts(),
             scenario_hash: format!("{:032x}", options.plan.hash),
+            file_hash: options.plan.file_hash,
             version: options.version.name.to_owned(),
             real_servers: RealServersReport::of(options.version, &options.plan),
             seeds: options.seeds.clone(),

@@ -89,6 +89,11 @@ impl ScenarioDraft {
         super::spell_out(&mut self.document);
     }
 
+    /// States the format, for a scenario that can be saved and has no need to be spelled out.
+    pub fn state_format(&mut self) {
+        super::state_format(&mut self.document);
+    }
+
     /// Returns the document, for parts that keep the spelling of a user's input.
     pub fn document_mut(&mut self) -> &mut Value {
         &mut self.document

@@ -24,6 +24,7 @@ fn validate_like_text(draft: &ScenarioDraft) -> Plan {
     // The hashed text has the former names of fields, which would select the former defaults.
     let mut parsed = parse(&draft.document.to_string(), PATH).expect("a valid text");
     parsed.hash = plan.hash;
+    parsed.file_hash = plan.file_hash;
     assert_eq!(format!("{plan:?}"), format!("{parsed:?}"));
     plan
 }

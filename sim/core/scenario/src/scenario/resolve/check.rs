@@ -1,5 +1,6 @@
 //! Validation that individual values of a scenario are within their allowed ranges.
 
+use rebound_stored::migrations::scenario_format::ScenarioFormat;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
@@ -18,6 +19,17 @@ pub(crate) fn scenario_name(name: &str) -> Result<()> {
         );
     }
     Ok(())
+}
+
+/// Rejects a format that this release does not know. Normalization has removed format 1.
+pub(crate) fn format(scenario: &ScenarioFile) -> Result<()> {
+    match scenario.format {
+        Some(number) if number != ScenarioFormat::Current.number() => Err(FieldError::new(
+            "format",
+            format!("found {number}, expected 1 or 2: a later format needs a later release"),
+        )),
+        Some(_) | None => Ok(()),
+    }
 }
 
 /// Checks the fields that only reports show: `reproduces`, `unknowns` and `known_problems`.

@@ -45,6 +45,7 @@ use super::defaults::DEFAULT_VERSION;
 use super::dns::DnsPlan;
 use super::error::FieldError;
 use super::format::{RunBudgetSection, RunPhasesSection, ScenarioFile};
+use super::former_defaults::FormerDefaults;
 use super::live_support::live_obstacles;
 use super::managed_service;
 use super::plan::{ExecutionOptions, Plan, RandomFaultsPlan};
@@ -121,6 +122,7 @@ fn plan_with_phases(
     (hash, written): (u128, Arc<Value>),
     phases: &RunPhasesSection,
 ) -> Result<Plan> {
+    check::format(scenario)?;
     check::scenario_name(&scenario.name)?;
     let default = VersionName(DEFAULT_VERSION.into());
     let version = names::version("version", scenario.version.as_ref().unwrap_or(&default))?;
@@ -169,6 +171,8 @@ fn plan_with_phases(
         path: path.to_owned(),
         overrides: Vec::new(),
         hash,
+        file_hash: hash,
+        former_defaults: FormerDefaults::default(),
         document: Arc::clone(scenario),
         written,
         version,

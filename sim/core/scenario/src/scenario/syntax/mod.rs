@@ -12,6 +12,7 @@ use serde_json::{Map, Value};
 use super::error::FieldError;
 use super::json_path::{join, split_index, strip_key};
 use rebound_server::text::{nearest, quoted};
+use rebound_stored::migrations::scenario_format::ScenarioNotation;
 
 pub use manifest::ManifestNode;
 pub(super) use yaml::plain_scalar;
@@ -95,6 +96,15 @@ pub(super) fn parse(text: &str, file: &str) -> Result<SyntaxNode, ScenarioSyntax
         Some("json" | "jsonc") => Err(error),
         Some(_) | None => yaml::parse(text).map_err(|_| error),
     })
+}
+
+/// Returns the notation of `text`, whose tree is `root`. Comments have no effect on it.
+pub(super) fn notation(text: &str, root: &SyntaxNode) -> ScenarioNotation {
+    if text.as_bytes().get(root.offset) == Some(&b'{') {
+        ScenarioNotation::Json
+    } else {
+        ScenarioNotation::BlockYaml
+    }
 }
 
 /// Returns whether the first line with content is `key = …`, `[table]` or `[[table]]`.

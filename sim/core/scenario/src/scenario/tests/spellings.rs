@@ -9,6 +9,7 @@ use rebound_engine::Duration;
 /// Returns everything that determines the runs of `plan`.
 pub(super) fn meaning(mut plan: Plan) -> String {
     (plan.hash, plan.path, plan.overrides) = Default::default();
+    (plan.file_hash, plan.former_defaults) = Default::default();
     plan.written = Value::Null.into();
     plan.document = with(&json!({})).document;
     format!("{plan:?}")
