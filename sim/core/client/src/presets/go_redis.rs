@@ -1,5 +1,6 @@
 //! Settings that model the go-redis client, in 9.24, in 9.22 and in Debian's 9.17.
 
+use super::Citation::{At, OthersAt, SamePlacesAs};
 use super::ClientLibraryPreset;
 use super::cluster_policies::in_cluster;
 use super::neutral::{no_capa, retry};
@@ -17,8 +18,8 @@ pub(super) const STANDALONE: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/go-redis v9.24.1",
     release: Some("go-redis 9.24.1"),
     read: &[
-        "redis.go:2409 (_process): dial_attempts",
-        "as in go-redis-9.22: *",
+        At("redis.go:2409 (_process)", "dial_attempts"),
+        OthersAt("as in go-redis-9.22"),
     ],
     build: || with_one_round(release_9_22()),
     ..STANDALONE_9_22
@@ -30,9 +31,15 @@ pub(super) const CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     represents: "go-redis' ClusterClient: three redirects; five failed dials refresh its slot map, \
                  but only for the first ten calls to a dead node, and then it may be 60 s old",
     read: &[
-        "osscluster.go:2383-2397 (process): dial_attempts cluster.trouble",
-        "internal/pool/pool.go:835-845, 914-921 (dialConn): dial_breaker",
-        "as in go-redis-9.22-cluster: *",
+        At(
+            "osscluster.go:2383-2397 (process)",
+            "dial_attempts cluster.trouble",
+        ),
+        At(
+            "internal/pool/pool.go:835-845, 914-921 (dialConn)",
+            "dial_breaker",
+        ),
+        OthersAt("as in go-redis-9.22-cluster"),
     ],
     build: || {
         let mut policy = with_one_round(CLUSTER_9_22.policy());
@@ -53,18 +60,24 @@ pub(super) const STANDALONE_9_22: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/go-redis v9.22.0",
     release: Some("go-redis 9.22.0"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "options.go:485-498: dial_timeout dial_attempts",
-        "options.go:518-525: command_timeout",
-        "options.go:547-552: timeout_resends",
-        "internal/internal.go:8-29: resend_delay dial_backoff",
-        "internal/pool/pool.go:687-834: dial_round dial_breaker on_disconnect unsent_timeout",
-        "internal/pool/pool.go:522, 1999: warm_up notices_close",
-        "error.go:84-228: on_readonly on_transient on_loading on_masterdown on_noreplicas",
-        "error.go:84-228: on_timeout on_tryagain",
-        "redis.go:845: readonly",
-        "pubsub.go:122, 758-769: resubscribe subscriber_redial",
-        "options.go:608-613: keepalive",
+        At("no CLIENT CAPA in its source", "capa"),
+        At("options.go:485-498", "dial_timeout dial_attempts"),
+        At("options.go:518-525", "command_timeout"),
+        At("options.go:547-552", "timeout_resends"),
+        At("internal/internal.go:8-29", "resend_delay dial_backoff"),
+        At(
+            "internal/pool/pool.go:687-834",
+            "dial_round dial_breaker on_disconnect unsent_timeout",
+        ),
+        At("internal/pool/pool.go:522, 1999", "warm_up notices_close"),
+        At(
+            "error.go:84-228",
+            "on_readonly on_transient on_loading on_masterdown on_noreplicas",
+        ),
+        At("error.go:84-228", "on_timeout on_tryagain"),
+        At("redis.go:845", "readonly"),
+        At("pubsub.go:122, 758-769", "resubscribe subscriber_redial"),
+        At("options.go:608-613", "keepalive"),
     ],
     build: release_9_22,
 };
@@ -77,10 +90,10 @@ pub(super) const SENTINEL: ClientLibraryPreset = ClientLibraryPreset {
     represents: "go-redis with Sentinel: each dial asks, and +switch-master closes connections to \
                  the old primary",
     read: &[
-        "same places as in go-redis-9.22: *",
-        "sentinel.go:961-1015: sentinel.ask sentinel.check_role",
-        "sentinel.go:647-676: sentinel.each_connection",
-        "sentinel.go:1177-1258: sentinel.on_switch linger",
+        SamePlacesAs("go-redis-9.22"),
+        At("sentinel.go:961-1015", "sentinel.ask sentinel.check_role"),
+        At("sentinel.go:647-676", "sentinel.each_connection"),
+        At("sentinel.go:1177-1258", "sentinel.on_switch linger"),
     ],
     build: || with_sentinel(release_9_22()),
     ..STANDALONE_9_22
@@ -92,25 +105,52 @@ pub(super) const CLUSTER_9_22: ClientLibraryPreset = ClientLibraryPreset {
     represents: "go-redis 9.22's ClusterClient: three redirects; they refresh its slot map at most \
                  every 200 ms, and a dead node does not, so it may be 60 s old",
     read: &[
-        "osscluster.go:213-217: max_redirects timeout_resends",
-        "osscluster.go:224-236: dial_timeout dial_attempts",
-        "osscluster.go:249-254: command_timeout",
-        "osscluster.go:265-276: resend_delay dial_backoff",
-        "osscluster.go:290-291: cluster.every",
-        "osscluster.go:1293-1392: redirect redirect_delay on_readonly on_transient on_loading",
-        "osscluster.go:1293-1392: on_masterdown on_noreplicas cluster.moved_corrects",
-        "osscluster.go:1293-1392: cluster.on_moved cluster.on_ask cluster.on_trouble",
-        "osscluster.go:1293-1392: cluster.trouble cluster.on_tryagain cluster.on_clusterdown",
-        "osscluster.go:1293-1392: redirect_deadline",
-        "osscluster.go:1573: cluster.ask",
-        "osscluster.go:1769, 2106, 2232: follow_pipelines follow_transactions",
-        "osscluster.go:2796-2830, which sends COMMAND: cluster.ask_at_start",
-        "osscluster.go:2915-2931: cluster.send_to cluster.read_from readonly",
-        "internal/pool/pool.go:687-834: dial_round dial_breaker unsent_timeout",
-        "internal/pool/pool.go:522, 1999: warm_up notices_close",
-        "error.go:188-228: cluster.own_address on_timeout linger",
-        "pubsub.go:74-156, 758-769: resubscribe subscriber_redial cluster.subscriptions",
-        "options.go:608-613: keepalive",
+        At("osscluster.go:213-217", "max_redirects timeout_resends"),
+        At("osscluster.go:224-236", "dial_timeout dial_attempts"),
+        At("osscluster.go:249-254", "command_timeout"),
+        At("osscluster.go:265-276", "resend_delay dial_backoff"),
+        At("osscluster.go:290-291", "cluster.every"),
+        At(
+            "osscluster.go:1293-1392",
+            "redirect redirect_delay on_readonly on_transient on_loading",
+        ),
+        At(
+            "osscluster.go:1293-1392",
+            "on_masterdown on_noreplicas cluster.moved_corrects",
+        ),
+        At(
+            "osscluster.go:1293-1392",
+            "cluster.on_moved cluster.on_ask cluster.on_trouble",
+        ),
+        At(
+            "osscluster.go:1293-1392",
+            "cluster.trouble cluster.on_tryagain cluster.on_clusterdown",
+        ),
+        At("osscluster.go:1293-1392", "redirect_deadline"),
+        At("osscluster.go:1573", "cluster.ask"),
+        At(
+            "osscluster.go:1769, 2106, 2232",
+            "follow_pipelines follow_transactions",
+        ),
+        At(
+            "osscluster.go:2796-2830, which sends COMMAND",
+            "cluster.ask_at_start",
+        ),
+        At(
+            "osscluster.go:2915-2931",
+            "cluster.send_to cluster.read_from readonly",
+        ),
+        At(
+            "internal/pool/pool.go:687-834",
+            "dial_round dial_breaker unsent_timeout",
+        ),
+        At("internal/pool/pool.go:522, 1999", "warm_up notices_close"),
+        At("error.go:188-228", "cluster.own_address on_timeout linger"),
+        At(
+            "pubsub.go:74-156, 758-769",
+            "resubscribe subscriber_redial cluster.subscriptions",
+        ),
+        At("options.go:608-613", "keepalive"),
     ],
     build: || {
         cluster_policy(
@@ -128,18 +168,30 @@ pub(super) const STANDALONE_9_17: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/go-redis v9.17.2",
     release: Some("go-redis 9.17.2"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "options.go:287-299: dial_timeout dial_attempts",
-        "options.go:318: command_timeout",
-        "options.go:343-355: timeout_resends resend_delay dial_backoff",
-        "options.go:397: keepalive",
-        "options.go (Options): readonly warm_up",
-        "internal/pool/pool.go:365-426: dial_round dial_breaker on_disconnect unsent_timeout",
-        "internal/pool/pool.go (isHealthyConn): notices_close",
-        "error.go:79-150: on_readonly on_transient on_loading on_masterdown on_noreplicas",
-        "error.go (shouldRetry): on_tryagain",
-        "error.go (isBadConn): on_timeout",
-        "pubsub.go (conn, initMsgChan): resubscribe subscriber_redial",
+        At("no CLIENT CAPA in its source", "capa"),
+        At("options.go:287-299", "dial_timeout dial_attempts"),
+        At("options.go:318", "command_timeout"),
+        At(
+            "options.go:343-355",
+            "timeout_resends resend_delay dial_backoff",
+        ),
+        At("options.go:397", "keepalive"),
+        At("options.go (Options)", "readonly warm_up"),
+        At(
+            "internal/pool/pool.go:365-426",
+            "dial_round dial_breaker on_disconnect unsent_timeout",
+        ),
+        At("internal/pool/pool.go (isHealthyConn)", "notices_close"),
+        At(
+            "error.go:79-150",
+            "on_readonly on_transient on_loading on_masterdown on_noreplicas",
+        ),
+        At("error.go (shouldRetry)", "on_tryagain"),
+        At("error.go (isBadConn)", "on_timeout"),
+        At(
+            "pubsub.go (conn, initMsgChan)",
+            "resubscribe subscriber_redial",
+        ),
     ],
     build: release_9_17,
     ..STANDALONE_9_22
@@ -150,10 +202,16 @@ pub(super) const SENTINEL_9_17: ClientLibraryPreset = ClientLibraryPreset {
     id: "S4",
     represents: "go-redis 9.17 with Sentinel",
     read: &[
-        "same places as in go-redis-9.17: *",
-        "sentinel.go (MasterAddr): sentinel.ask sentinel.check_role",
-        "sentinel.go (masterReplicaDialer): sentinel.each_connection",
-        "sentinel.go (listen): sentinel.on_switch linger",
+        SamePlacesAs("go-redis-9.17"),
+        At(
+            "sentinel.go (MasterAddr)",
+            "sentinel.ask sentinel.check_role",
+        ),
+        At(
+            "sentinel.go (masterReplicaDialer)",
+            "sentinel.each_connection",
+        ),
+        At("sentinel.go (listen)", "sentinel.on_switch linger"),
     ],
     build: || with_sentinel(release_9_17()),
     ..STANDALONE_9_17
@@ -165,20 +223,47 @@ pub(super) const CLUSTER_9_17: ClientLibraryPreset = ClientLibraryPreset {
     represents: "go-redis 9.17's ClusterClient: its slot map may be 10 s old, and it renews a \
                  subscription to a shard channel at a random node (issue 3806, fixed in 9.20)",
     read: &[
-        "same places as in go-redis-9.17: *",
-        "osscluster.go:158-201: max_redirects timeout_resends command_timeout resend_delay",
-        "osscluster.go:158-201: dial_backoff",
-        "osscluster.go:989: cluster.every",
-        "osscluster.go (process): redirect redirect_delay redirect_deadline on_readonly",
-        "osscluster.go (process): cluster.moved_corrects cluster.on_moved cluster.on_ask",
-        "osscluster.go (process): cluster.on_trouble cluster.trouble",
-        "osscluster.go (loadState): cluster.ask",
-        "osscluster.go:1373, 1584: follow_pipelines follow_transactions",
-        "osscluster.go (cmdNode): cluster.send_to cluster.read_from readonly",
-        "options.go:287-293: dial_timeout dial_attempts",
-        "error.go:79-150: cluster.on_tryagain cluster.on_clusterdown",
-        "error.go (isBadConn): cluster.own_address on_timeout linger",
-        "pubsub.go:71-102; osscluster.go:1881: resubscribe subscriber_redial cluster.subscriptions",
+        SamePlacesAs("go-redis-9.17"),
+        At(
+            "osscluster.go:158-201",
+            "max_redirects timeout_resends command_timeout resend_delay",
+        ),
+        At("osscluster.go:158-201", "dial_backoff"),
+        At("osscluster.go:989", "cluster.every"),
+        At(
+            "osscluster.go (process)",
+            "redirect redirect_delay redirect_deadline on_readonly",
+        ),
+        At(
+            "osscluster.go (process)",
+            "cluster.moved_corrects cluster.on_moved cluster.on_ask",
+        ),
+        At(
+            "osscluster.go (process)",
+            "cluster.on_trouble cluster.trouble",
+        ),
+        At("osscluster.go (loadState)", "cluster.ask"),
+        At(
+            "osscluster.go:1373, 1584",
+            "follow_pipelines follow_transactions",
+        ),
+        At(
+            "osscluster.go (cmdNode)",
+            "cluster.send_to cluster.read_from readonly",
+        ),
+        At("options.go:287-293", "dial_timeout dial_attempts"),
+        At(
+            "error.go:79-150",
+            "cluster.on_tryagain cluster.on_clusterdown",
+        ),
+        At(
+            "error.go (isBadConn)",
+            "cluster.own_address on_timeout linger",
+        ),
+        At(
+            "pubsub.go:71-102; osscluster.go:1881",
+            "resubscribe subscriber_redial cluster.subscriptions",
+        ),
     ],
     build: || {
         let subscriptions = SubscribeReplyPolicy::UncheckedAnyNode;

@@ -34,12 +34,21 @@ pub struct ClientLibraryPreset {
     pub source: &'static str,
     /// The library's release, or `None` for a hypothetical client.
     pub release: Option<&'static str>,
-    /// Citations, each as `PLACE: PARAMETER…`. A place is a file and lines in the library's source,
-    /// or a document. A parameter is a field of the policy, with a dotted name if nested
-    /// (`cluster.every`). `as in PRESET: *` refers to another preset for all remaining parameters,
-    /// and `same places as in PRESET: *` adopts its citations for them.
-    read: &'static [&'static str],
+    /// The places at which its parameters were read.
+    pub(crate) read: &'static [Citation],
     build: fn() -> Policy,
+}
+
+/// The origin of some parameters of a preset.
+#[derive(Copy, Clone, Debug)]
+pub(crate) enum Citation {
+    /// A place, which is a file and lines in the library's source or a document, and the parameters
+    /// that were read there, separated by spaces. A nested one has a dotted name (`cluster.every`).
+    At(&'static str, &'static str),
+    /// The place that is shown for all remaining parameters, such as `as in valkey-go-redirect`.
+    OthersAt(&'static str),
+    /// The preset whose citations hold for all remaining parameters.
+    SamePlacesAs(&'static str),
 }
 
 impl ClientLibraryPreset {

@@ -1,5 +1,6 @@
 //! Older releases whose defaults differ from those of a library's current release.
 
+use super::Citation::{At, OthersAt};
 use super::neutral::NO_DIAL_TIMEOUT;
 use super::{ClientLibraryPreset, clusters, plain, sentinels, standalone};
 use crate::policy::{Backoff, ErrorAction, Policy};
@@ -11,9 +12,12 @@ pub(super) const REDIS_PY_5: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/redis-py v5.2.1",
     release: Some("redis-py 5.2.1"),
     read: &[
-        "redis/client.py:175-177: dial_timeout command_timeout keepalive",
-        "redis/connection.py:275: dial_attempts timeout_resends",
-        "as in redis-py-from-url: *",
+        At(
+            "redis/client.py:175-177",
+            "dial_timeout command_timeout keepalive",
+        ),
+        At("redis/connection.py:275", "dial_attempts timeout_resends"),
+        OthersAt("as in redis-py-from-url"),
     ],
     build: || without_timeouts(plain::REDIS_PY_FROM_URL.policy()),
     ..standalone::REDIS_PY
@@ -27,9 +31,15 @@ pub(super) const REDIS_PY_7: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/redis-py v7.4.1",
     release: Some("redis-py 7.4.1"),
     read: &[
-        "redis/client.py:222-224: dial_timeout command_timeout keepalive",
-        "redis/client.py:232-233: dial_attempts dial_backoff timeout_resends resend_delay",
-        "as in redis-py: *",
+        At(
+            "redis/client.py:222-224",
+            "dial_timeout command_timeout keepalive",
+        ),
+        At(
+            "redis/client.py:232-233",
+            "dial_attempts dial_backoff timeout_resends resend_delay",
+        ),
+        OthersAt("as in redis-py"),
     ],
     build: redis_py_7,
     ..standalone::REDIS_PY
@@ -42,8 +52,11 @@ pub(super) const REDIS_PY_5_SENTINEL: ClientLibraryPreset = ClientLibraryPreset 
     source: "redis/redis-py v5.2.1",
     release: Some("redis-py 5.2.1"),
     read: &[
-        "redis/connection.py:213: dial_timeout command_timeout keepalive",
-        "as in valkey-py-sentinel: *",
+        At(
+            "redis/connection.py:213",
+            "dial_timeout command_timeout keepalive",
+        ),
+        OthersAt("as in valkey-py-sentinel"),
     ],
     build: || without_timeouts(sentinels::valkey_py()),
     ..sentinels::REDIS_PY
@@ -57,9 +70,12 @@ pub(super) const REDIS_PY_5_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/redis-py v5.2.1",
     release: Some("redis-py 5.2.1"),
     read: &[
-        "redis/client.py:175-177: dial_timeout command_timeout keepalive",
-        "redis/cluster.py:498: dial_attempts timeout_resends",
-        "as in valkey-py-cluster: *",
+        At(
+            "redis/client.py:175-177",
+            "dial_timeout command_timeout keepalive",
+        ),
+        At("redis/cluster.py:498", "dial_attempts timeout_resends"),
+        OthersAt("as in valkey-py-cluster"),
     ],
     build: clusters::VALKEY_PY_CLUSTER.build,
     ..clusters::REDIS_PY_CLUSTER
@@ -72,8 +88,8 @@ pub(super) const LETTUCE_6: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/lettuce 6.8.0.RELEASE",
     release: Some("lettuce 6.8.0"),
     read: &[
-        "SocketOptions.java (DEFAULT_SO_KEEPALIVE): keepalive",
-        "as in lettuce: *",
+        At("SocketOptions.java (DEFAULT_SO_KEEPALIVE)", "keepalive"),
+        OthersAt("as in lettuce"),
     ],
     build: || without_keepalive(standalone::lettuce()),
     ..standalone::LETTUCE
@@ -86,8 +102,8 @@ pub(super) const LETTUCE_6_SENTINEL: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/lettuce 6.8.0.RELEASE",
     release: Some("lettuce 6.8.0"),
     read: &[
-        "SocketOptions.java (DEFAULT_SO_KEEPALIVE): keepalive",
-        "as in lettuce-sentinel: *",
+        At("SocketOptions.java (DEFAULT_SO_KEEPALIVE)", "keepalive"),
+        OthersAt("as in lettuce-sentinel"),
     ],
     build: || without_keepalive(sentinels::LETTUCE.policy()),
     ..sentinels::LETTUCE
@@ -100,8 +116,8 @@ pub(super) const LETTUCE_7_0_CLUSTER: ClientLibraryPreset = ClientLibraryPreset 
     source: "redis/lettuce 7.0.0.RELEASE",
     release: Some("lettuce 7.0.0"),
     read: &[
-        "SocketOptions.java (DEFAULT_SO_KEEPALIVE): keepalive",
-        "as in lettuce-cluster: *",
+        At("SocketOptions.java (DEFAULT_SO_KEEPALIVE)", "keepalive"),
+        OthersAt("as in lettuce-cluster"),
     ],
     build: || without_keepalive(clusters::LETTUCE_CLUSTER.policy()),
     ..clusters::LETTUCE_CLUSTER
@@ -113,8 +129,11 @@ pub(super) const IOREDIS_5: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/ioredis v5.8.2",
     release: Some("ioredis 5.8.2"),
     read: &[
-        "lib/redis/RedisOptions.ts:217-222: dial_timeout keepalive",
-        "as in iovalkey: *",
+        At(
+            "lib/redis/RedisOptions.ts:217-222",
+            "dial_timeout keepalive",
+        ),
+        OthersAt("as in iovalkey"),
     ],
     build: standalone::IOVALKEY.build,
     ..standalone::IOREDIS
@@ -126,8 +145,11 @@ pub(super) const IOREDIS_5_SENTINEL: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/ioredis v5.8.2",
     release: Some("ioredis 5.8.2"),
     read: &[
-        "lib/redis/RedisOptions.ts:217-222: dial_timeout keepalive",
-        "as in iovalkey-sentinel: *",
+        At(
+            "lib/redis/RedisOptions.ts:217-222",
+            "dial_timeout keepalive",
+        ),
+        OthersAt("as in iovalkey-sentinel"),
     ],
     build: sentinels::IOVALKEY.build,
     ..sentinels::IOREDIS
@@ -139,8 +161,11 @@ pub(super) const IOREDIS_5_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/ioredis v5.8.2",
     release: Some("ioredis 5.8.2"),
     read: &[
-        "lib/redis/RedisOptions.ts:217-222: dial_timeout keepalive",
-        "as in iovalkey-cluster: *",
+        At(
+            "lib/redis/RedisOptions.ts:217-222",
+            "dial_timeout keepalive",
+        ),
+        OthersAt("as in iovalkey-cluster"),
     ],
     build: clusters::IOVALKEY_CLUSTER.build,
     ..clusters::IOREDIS_CLUSTER

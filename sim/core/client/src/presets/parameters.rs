@@ -3,7 +3,7 @@
 use rebound_engine::Duration;
 use serde_json::Value;
 
-use super::{ClientLibraryPreset, preset};
+use super::{Citation, ClientLibraryPreset, preset};
 use crate::policy::{
     Backoff, ConnectBackoffScope, InitialTargetNode, InternalQueryConnMode, Policy, RedirectAction,
     RedirectConnectionMode, RefreshPolicy, RetryTarget, RetryableCommands, SentinelQueryOrder,
@@ -75,25 +75,27 @@ impl ClientLibraryPreset {
             .collect()
     }
 
-    /// Returns the citations as pairs of place and parameter.
-    pub(crate) fn citations(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
-        let lines = self.read.iter().filter_map(|line| line.split_once(": "));
-        lines.flat_map(|(place, names)| names.split(' ').map(move |name| (place, name)))
-    }
-
     fn parameter_origin(&self, policy: &Policy, name: &str) -> ParameterOrigin {
-        let mut readings = self.citations();
-        if let Some((place, _)) = readings.find(|(_, parameter)| *parameter == name) {
-            return ParameterOrigin::Read(place);
+        for citation in self.read {
+            if let Citation::At(place, parameters) = citation
+                && parameters.split(' ').any(|parameter| parameter == name)
+            {
+                return ParameterOrigin::Read(place);
+            }
         }
         if is_off(policy, name) || is_idle(policy, name) {
             return ParameterOrigin::Idle;
         }
-        if let Some((place, _)) = self.citations().find(|(_, parameter)| *parameter == "*") {
-            return match place.strip_prefix("same places as in ").and_then(preset) {
-                Some(relative) => relative.parameter_origin(policy, name),
-                None => ParameterOrigin::Read(place),
-            };
+
+        for citation in self.read {
+            match citation {
+                Citation::At(..) => {}
+                Citation::OthersAt(place) => return ParameterOrigin::Read(place),
+                Citation::SamePlacesAs(relative) => {
+                    let relative = preset(relative).expect("a test checks each citation");
+                    return relative.parameter_origin(policy, name);
+                }
+            }
         }
         match self.release {
             Some(_) => ParameterOrigin::NotLookedUp,

@@ -1,5 +1,6 @@
 //! Standalone clients as most applications construct them, where that differs from a library's other presets.
 
+use super::Citation::{At, OthersAt};
 use super::{ClientLibraryPreset, redirecting, standalone};
 use crate::policy::{ErrorAction, KeepalivePolicy, Policy, RedirectAction};
 use rebound_engine::Duration;
@@ -11,9 +12,12 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
                  DNS lookup every 5 s",
     id: "P6",
     read: &[
-        "Config.java:115: capa",
-        "DNSMonitor.java:90-168; PingConnectionHandler.java:62-110: keepalive",
-        "as in redisson-single-redirect: *",
+        At("Config.java:115", "capa"),
+        At(
+            "DNSMonitor.java:90-168; PingConnectionHandler.java:62-110",
+            "keepalive",
+        ),
+        OthersAt("as in redisson-single-redirect"),
     ],
     build: || Policy {
         warm_up: false,
@@ -28,10 +32,10 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-go",
-    aliases: &["rueidis", "valkey-go-plain"],
+    aliases: &["rueidis"],
     represents: "valkey-go with its defaults, which do not declare the capability",
     id: "P6",
-    read: &["as in valkey-go-redirect: *"],
+    read: &[OthersAt("as in valkey-go-redirect")],
     build: || Policy {
         capa: false,
         ..redirecting::valkey_go()
@@ -41,12 +45,12 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-py",
-    aliases: &["valkey-py-plain"],
+    aliases: &[],
     represents: "valkey-py with its defaults: no capability, timeout or retry",
     id: "P6",
     source: "valkey-io/valkey-py 6.2.0",
     release: Some("valkey-py 6.2.0"),
-    read: &["as in valkey-py-redirect: *"],
+    read: &[OthersAt("as in valkey-py-redirect")],
     build: || without_capability(redirecting::VALKEY_PY_REDIRECT.policy()),
 };
 
@@ -54,8 +58,11 @@ pub(super) const REDIS_PY_FROM_URL: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-py-from-url",
     represents: "redis-py with from_url() or a ConnectionPool, whose connections never retry",
     read: &[
-        "redis/connection.py:1165: dial_attempts timeout_resends on_loading",
-        "as in redis-py: *",
+        At(
+            "redis/connection.py:1165",
+            "dial_attempts timeout_resends on_loading",
+        ),
+        OthersAt("as in redis-py"),
     ],
     build: || Policy {
         dial_attempts: Some(1),

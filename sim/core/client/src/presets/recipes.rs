@@ -3,6 +3,7 @@
 //! A preset's name followed by `-recipe` names its counterpart here. Older releases and other
 //! constructors are aliases, because a recipe is tested only with the current release.
 
+use super::Citation::OthersAt;
 use super::{
     ClientLibraryPreset, clusters, go_redis, plain, recipe_policies, sentinels, standalone,
 };
@@ -18,7 +19,7 @@ macro_rules! recipe {
             represents: concat!($library, $mode, " with the settings of its recipe"),
             source: concat!("sim/jobs/recipes/recipes/", $file),
             release: Some(concat!($library, " ", $version)),
-            read: &[concat!($file, ", or else as in ", $library, $mode, ": *")],
+            read: &[OthersAt(concat!($file, ", or else as in ", $library, $mode))],
             build: || $apply($base.policy()),
         };)*
     };
@@ -34,7 +35,7 @@ recipe! {
 
 recipe! {
     "valkey-py" "6.2.0", "valkey_py.py", recipe_policies::python;
-    VALKEY_PY "": plain::VALKEY_PY, ["valkey-py-plain-recipe", "valkey-py-redirect-recipe"];
+    VALKEY_PY "": plain::VALKEY_PY, ["valkey-py-redirect-recipe"];
     VALKEY_PY_SENTINEL "-sentinel": sentinels::VALKEY_PY, [];
     VALKEY_PY_CLUSTER "-cluster": clusters::VALKEY_PY_CLUSTER, [];
 }
@@ -72,7 +73,7 @@ recipe! {
 
 recipe! {
     "valkey-go" "1.0.80", "valkey_go.go", recipe_policies::valkey_go;
-    VALKEY_GO "": plain::VALKEY_GO, ["valkey-go-plain-recipe", "valkey-go-redirect-recipe"];
+    VALKEY_GO "": plain::VALKEY_GO, ["valkey-go-redirect-recipe"];
     VALKEY_GO_SENTINEL "-sentinel": sentinels::VALKEY_GO, [];
     VALKEY_GO_CLUSTER "-cluster": clusters::VALKEY_GO_CLUSTER, [];
 }

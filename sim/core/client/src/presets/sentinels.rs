@@ -1,5 +1,6 @@
 //! Settings that model the client libraries that find the primary through Sentinel.
 
+use super::Citation::{At, OthersAt, SamePlacesAs};
 use super::ClientLibraryPreset;
 use super::neutral::no_capa;
 use super::redirecting::valkey_go;
@@ -37,20 +38,41 @@ pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
     represents: "redis-py with Sentinel: the next connection asks, and an error goes to the \
                  application",
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "redis/sentinel.py (check_master_state, discover_master): sentinel.ask",
-        "redis/sentinel.py:48-70: sentinel.each_connection sentinel.check_role on_disconnect",
-        "redis/sentinel.py, which subscribes to nothing: sentinel.on_switch",
-        "redis/sentinel.py (SentinelManagedConnection.read_response): on_readonly",
-        "redis/connection.py:1066-1067: dial_timeout command_timeout",
-        "redis/connection.py:1165: dial_attempts timeout_resends",
-        "redis/sentinel.py:97-107: on_transient on_loading on_masterdown",
-        "redis/_defaults.py:12-33: keepalive",
-        "redis/connection.py:4371-4449: unsent_timeout warm_up notices_close",
-        "redis/connection.py (on_connect): readonly",
-        "redis/connection.py:1778: on_timeout",
-        "redis/sentinel.py:97-107: on_noreplicas",
-        "redis/client.py:1391-1420: resubscribe",
+        At("no CLIENT CAPA in its source", "capa"),
+        At(
+            "redis/sentinel.py (check_master_state, discover_master)",
+            "sentinel.ask",
+        ),
+        At(
+            "redis/sentinel.py:48-70",
+            "sentinel.each_connection sentinel.check_role on_disconnect",
+        ),
+        At(
+            "redis/sentinel.py, which subscribes to nothing",
+            "sentinel.on_switch",
+        ),
+        At(
+            "redis/sentinel.py (SentinelManagedConnection.read_response)",
+            "on_readonly",
+        ),
+        At(
+            "redis/connection.py:1066-1067",
+            "dial_timeout command_timeout",
+        ),
+        At("redis/connection.py:1165", "dial_attempts timeout_resends"),
+        At(
+            "redis/sentinel.py:97-107",
+            "on_transient on_loading on_masterdown",
+        ),
+        At("redis/_defaults.py:12-33", "keepalive"),
+        At(
+            "redis/connection.py:4371-4449",
+            "unsent_timeout warm_up notices_close",
+        ),
+        At("redis/connection.py (on_connect)", "readonly"),
+        At("redis/connection.py:1778", "on_timeout"),
+        At("redis/sentinel.py:97-107", "on_noreplicas"),
+        At("redis/client.py:1391-1420", "resubscribe"),
     ],
     build: || Policy {
         keepalive: super::standalone::redis_py().keepalive,
@@ -69,18 +91,45 @@ pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
     source: "valkey-io/valkey-py 6.2.0",
     release: Some("valkey-py 6.2.0"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "valkey/sentinel.py (check_master_state, discover_master): sentinel.ask",
-        "valkey/sentinel.py:49-63: sentinel.each_connection sentinel.check_role on_disconnect",
-        "valkey/sentinel.py, which subscribes to nothing: sentinel.on_switch",
-        "valkey/sentinel.py (SentinelManagedConnection.read_response): on_readonly",
-        "valkey/connection.py:159-160: dial_timeout command_timeout",
-        "valkey/sentinel.py (Sentinel.__init__), valkey/client.py:180-181: sentinel.waits_forever",
-        "valkey/connection.py:228: dial_attempts timeout_resends",
-        "valkey/client.py (_disconnect_raise_connect): resubscribe",
-        "valkey/connection.py:1131-1165: notices_close unsent_timeout warm_up",
-        "valkey/client.py:560-571: on_noreplicas on_transient on_timeout",
-        "valkey/connection.py (on_connect): readonly",
+        At("no CLIENT CAPA in its source", "capa"),
+        At(
+            "valkey/sentinel.py (check_master_state, discover_master)",
+            "sentinel.ask",
+        ),
+        At(
+            "valkey/sentinel.py:49-63",
+            "sentinel.each_connection sentinel.check_role on_disconnect",
+        ),
+        At(
+            "valkey/sentinel.py, which subscribes to nothing",
+            "sentinel.on_switch",
+        ),
+        At(
+            "valkey/sentinel.py (SentinelManagedConnection.read_response)",
+            "on_readonly",
+        ),
+        At(
+            "valkey/connection.py:159-160",
+            "dial_timeout command_timeout",
+        ),
+        At(
+            "valkey/sentinel.py (Sentinel.__init__), valkey/client.py:180-181",
+            "sentinel.waits_forever",
+        ),
+        At("valkey/connection.py:228", "dial_attempts timeout_resends"),
+        At(
+            "valkey/client.py (_disconnect_raise_connect)",
+            "resubscribe",
+        ),
+        At(
+            "valkey/connection.py:1131-1165",
+            "notices_close unsent_timeout warm_up",
+        ),
+        At(
+            "valkey/client.py:560-571",
+            "on_noreplicas on_transient on_timeout",
+        ),
+        At("valkey/connection.py (on_connect)", "readonly"),
     ],
     build: || {
         let mut policy = valkey_py();
@@ -97,21 +146,45 @@ pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
     id: "S2",
     represents: "ioredis with Sentinel: commands wait while it connects again, more slowly each time",
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "RedisOptions.js (connectTimeout): dial_timeout",
-        "RedisOptions.js (retryStrategy, maxRetriesPerRequest): on_disconnect dial_backoff",
-        "RedisOptions.js (keepAlive): keepalive",
-        "RedisOptions.js (commandTimeout): command_timeout",
-        "RedisOptions.js (autoResubscribe, autoResendUnfulfilledCommands): resubscribe timeout_resends",
-        "RedisOptions.js (reconnectOnError): on_readonly",
-        "SentinelConnector/index.js (resolveMaster): sentinel.ask",
-        "SentinelConnector/index.js (connect): sentinel.each_connection sentinel.order",
-        "Redis.js (_readyCheck): sentinel.check_role",
-        "redis/event_handler.js (connectHandler, closeHandler): sentinel.close_replica resend_delay",
-        "SentinelConnector/index.js (failoverDetector, off by default): sentinel.on_switch",
-        "redis/event_handler.js (closeHandler): dial_attempts dial_schedule notices_close",
-        "RedisOptions.js (reconnectOnError): on_transient on_noreplicas",
-        "RedisOptions.js (enableOfflineQueue, readOnly, lazyConnect): unsent_timeout readonly warm_up",
+        At("no CLIENT CAPA in its source", "capa"),
+        At("RedisOptions.js (connectTimeout)", "dial_timeout"),
+        At(
+            "RedisOptions.js (retryStrategy, maxRetriesPerRequest)",
+            "on_disconnect dial_backoff",
+        ),
+        At("RedisOptions.js (keepAlive)", "keepalive"),
+        At("RedisOptions.js (commandTimeout)", "command_timeout"),
+        At(
+            "RedisOptions.js (autoResubscribe, autoResendUnfulfilledCommands)",
+            "resubscribe timeout_resends",
+        ),
+        At("RedisOptions.js (reconnectOnError)", "on_readonly"),
+        At("SentinelConnector/index.js (resolveMaster)", "sentinel.ask"),
+        At(
+            "SentinelConnector/index.js (connect)",
+            "sentinel.each_connection sentinel.order",
+        ),
+        At("Redis.js (_readyCheck)", "sentinel.check_role"),
+        At(
+            "redis/event_handler.js (connectHandler, closeHandler)",
+            "sentinel.close_replica resend_delay",
+        ),
+        At(
+            "SentinelConnector/index.js (failoverDetector, off by default)",
+            "sentinel.on_switch",
+        ),
+        At(
+            "redis/event_handler.js (closeHandler)",
+            "dial_attempts dial_schedule notices_close",
+        ),
+        At(
+            "RedisOptions.js (reconnectOnError)",
+            "on_transient on_noreplicas",
+        ),
+        At(
+            "RedisOptions.js (enableOfflineQueue, readOnly, lazyConnect)",
+            "unsent_timeout readonly warm_up",
+        ),
     ],
     build: || queueing_sentinel_policy(ioredis()),
     ..super::standalone::IOREDIS
@@ -133,18 +206,36 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     represents: "node-redis with Sentinel: looks again each second, and a second after a Sentinel \
                  announces a change",
     read: &[
-        "same places as in node-redis: *",
-        "dist/lib/sentinel/index.js:841-882: on_readonly on_disconnect timeout_resends",
-        "dist/lib/sentinel/index.js:841-882: sentinel.each_connection",
-        "dist/lib/sentinel/index.js:1166-1213: sentinel.check_role",
-        "dist/lib/sentinel/index.js:885, by +slave, since +switch-master is misspelt: sentinel.on_switch",
-        "dist/lib/sentinel/utils.js (parseNode): sentinel.ask",
-        "dist/lib/sentinel/index.js:806-834: sentinel.order",
-        "dist/lib/sentinel/index.js:1336: sentinel.redial",
-        "dist/lib/sentinel/pub-sub-proxy.js (changeNode): resubscribe",
-        "dist/lib/sentinel/index.js:841-882: on_noreplicas on_transient unsent_timeout",
-        "dist/lib/sentinel/index.js:1236, 1315-1354: warm_up",
-        "measured (reports/presets.md): linger",
+        SamePlacesAs("node-redis"),
+        At(
+            "dist/lib/sentinel/index.js:841-882",
+            "on_readonly on_disconnect timeout_resends",
+        ),
+        At(
+            "dist/lib/sentinel/index.js:841-882",
+            "sentinel.each_connection",
+        ),
+        At(
+            "dist/lib/sentinel/index.js:1166-1213",
+            "sentinel.check_role",
+        ),
+        At(
+            "dist/lib/sentinel/index.js:885, by +slave, since +switch-master is misspelt",
+            "sentinel.on_switch",
+        ),
+        At("dist/lib/sentinel/utils.js (parseNode)", "sentinel.ask"),
+        At("dist/lib/sentinel/index.js:806-834", "sentinel.order"),
+        At("dist/lib/sentinel/index.js:1336", "sentinel.redial"),
+        At(
+            "dist/lib/sentinel/pub-sub-proxy.js (changeNode)",
+            "resubscribe",
+        ),
+        At(
+            "dist/lib/sentinel/index.js:841-882",
+            "on_noreplicas on_transient unsent_timeout",
+        ),
+        At("dist/lib/sentinel/index.js:1236, 1315-1354", "warm_up"),
+        At("measured (reports/presets.md)", "linger"),
     ],
     build: || {
         let (attempts, backoff) = (17, Backoff::constant(Duration::secs(1)));
@@ -174,13 +265,25 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
     id: "S5",
     represents: "jedis with Sentinel: knows only the primary that it was told at the start, or by +switch-master",
     read: &[
-        "same places as in jedis: *",
-        "SentineledConnectionProvider.java:246: sentinel.ask sentinel.check_role",
-        "SentineledConnectionProvider.java:172-179: sentinel.each_connection",
-        "SentineledConnectionProvider.java:329-379: sentinel.on_switch",
-        "DefaultCommandExecutor.java:22-26: on_readonly on_transient on_loading on_masterdown",
-        "Connection.java:477-488: on_timeout",
-        "measured (reports/presets.md): refresh",
+        SamePlacesAs("jedis"),
+        At(
+            "SentineledConnectionProvider.java:246",
+            "sentinel.ask sentinel.check_role",
+        ),
+        At(
+            "SentineledConnectionProvider.java:172-179",
+            "sentinel.each_connection",
+        ),
+        At(
+            "SentineledConnectionProvider.java:329-379",
+            "sentinel.on_switch",
+        ),
+        At(
+            "DefaultCommandExecutor.java:22-26",
+            "on_readonly on_transient on_loading on_masterdown",
+        ),
+        At("Connection.java:477-488", "on_timeout"),
+        At("measured (reports/presets.md)", "refresh"),
     ],
     build: || Policy {
         // The library listens to every Sentinel, and the model to one. Polling stands for the
@@ -202,10 +305,19 @@ pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
     represents: "lettuce's RedisClient.connect() with Sentinel, which Spring uses unless readFrom \
                  is set: asks only when it reconnects, and no timeout closes its connection",
     read: &[
-        "RedisClient.java:746-754: sentinel.ask sentinel.check_role",
-        "RedisClient.java:329, 698-705: sentinel.each_connection on_disconnect",
-        "RedisClient.java, which subscribes to nothing: sentinel.on_switch",
-        "as in lettuce: *",
+        At(
+            "RedisClient.java:746-754",
+            "sentinel.ask sentinel.check_role",
+        ),
+        At(
+            "RedisClient.java:329, 698-705",
+            "sentinel.each_connection on_disconnect",
+        ),
+        At(
+            "RedisClient.java, which subscribes to nothing",
+            "sentinel.on_switch",
+        ),
+        OthersAt("as in lettuce"),
     ],
     build: || Policy {
         // Commands stay queued while no Sentinel answers.
@@ -225,14 +337,29 @@ pub(super) const LETTUCE_MASTER_REPLICA: ClientLibraryPreset = ClientLibraryPres
     represents: "lettuce's MasterReplica with Sentinel: asks five seconds after the first event, \
                  and then closes its connection to the old primary",
     read: &[
-        "same places as in lettuce: *",
-        "SentinelTopologyProvider.java:85-103: sentinel.ask sentinel.check_role",
-        "MasterReplicaConnectionProvider.java:272-281: sentinel.each_connection",
-        "SentinelTopologyRefresh.java:288-355: sentinel.on_switch",
-        "MasterReplicaChannelWriter.java:67-95: readonly warm_up",
-        "StatefulRedisPubSubConnectionImpl.java:127-156: resubscribe",
-        "MasterReplicaConnectionProvider.java:181-212; DefaultEndpoint.java:609: sentinel.fails_waiting",
-        "MasterReplicaTopologyRefresh.java:56-75: sentinel.checks_nodes",
+        SamePlacesAs("lettuce"),
+        At(
+            "SentinelTopologyProvider.java:85-103",
+            "sentinel.ask sentinel.check_role",
+        ),
+        At(
+            "MasterReplicaConnectionProvider.java:272-281",
+            "sentinel.each_connection",
+        ),
+        At("SentinelTopologyRefresh.java:288-355", "sentinel.on_switch"),
+        At("MasterReplicaChannelWriter.java:67-95", "readonly warm_up"),
+        At(
+            "StatefulRedisPubSubConnectionImpl.java:127-156",
+            "resubscribe",
+        ),
+        At(
+            "MasterReplicaConnectionProvider.java:181-212; DefaultEndpoint.java:609",
+            "sentinel.fails_waiting",
+        ),
+        At(
+            "MasterReplicaTopologyRefresh.java:56-75",
+            "sentinel.checks_nodes",
+        ),
     ],
     build: || Policy {
         sentinel: Some(SentinelClientPolicy {
@@ -252,13 +379,22 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
     id: "S7",
     represents: "redisson with Sentinel: asks each second",
     read: &[
-        "same places as in redisson-redirect: *",
-        "Config.java:115: capa",
-        "SentinelConnectionManager.java:515: sentinel.ask sentinel.check_role",
-        "SentinelConnectionManager.java:311-324: sentinel.each_connection",
-        "SentinelServersConfig.java:48: refresh",
-        "SentinelConnectionManager.java, which subscribes to nothing: sentinel.on_switch",
-        "SentinelConnectionManager.java:311-324: refresh_delay",
+        SamePlacesAs("redisson-redirect"),
+        At("Config.java:115", "capa"),
+        At(
+            "SentinelConnectionManager.java:515",
+            "sentinel.ask sentinel.check_role",
+        ),
+        At(
+            "SentinelConnectionManager.java:311-324",
+            "sentinel.each_connection",
+        ),
+        At("SentinelServersConfig.java:48", "refresh"),
+        At(
+            "SentinelConnectionManager.java, which subscribes to nothing",
+            "sentinel.on_switch",
+        ),
+        At("SentinelConnectionManager.java:311-324", "refresh_delay"),
     ],
     build: || Policy {
         capa: false,
@@ -281,22 +417,52 @@ pub(super) const STACKEXCHANGE_2: ClientLibraryPreset = ClientLibraryPreset {
     source: "StackExchange/StackExchange.Redis 028637de (after 2.5.61); 544785cf fixes it",
     release: Some("StackExchange.Redis, commit 028637de"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "ConnectionMultiplexer.Sentinel.cs (GetSentinelMasterConnection): sentinel.ask",
-        "ConnectionMultiplexer.Sentinel.cs (GetSentinelMasterConnection): sentinel.check_role",
-        "ConnectionMultiplexer.Sentinel.cs (OnManagedConnectionFailed): on_disconnect",
-        "ConnectionMultiplexer.Sentinel.cs:377-419: sentinel.each_connection sentinel.on_switch",
-        "DefaultOptionsProvider.cs:154: command_timeout unsent_timeout",
-        "PhysicalConnection.cs (RecordConnectionFailed): notices_close timeout_resends",
-        "PhysicalConnection.cs (ReusableReadOnlyCommand): readonly",
-        "ConnectionMultiplexer.cs (ActivateAllServers): warm_up",
-        "ExponentialRetry.cs (ShouldRetry): dial_attempts",
-        "ResultProcessor.cs (SetResult): on_noreplicas on_readonly on_transient",
-        "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy): dial_timeout",
-        "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy): dial_backoff",
-        "PhysicalConnection.cs:652: on_timeout",
-        "PhysicalBridge.cs (OnHeartbeat), since 2.7.10: keepalive",
-        "ServerEndPoint.cs:658: resubscribe",
+        At("no CLIENT CAPA in its source", "capa"),
+        At(
+            "ConnectionMultiplexer.Sentinel.cs (GetSentinelMasterConnection)",
+            "sentinel.ask",
+        ),
+        At(
+            "ConnectionMultiplexer.Sentinel.cs (GetSentinelMasterConnection)",
+            "sentinel.check_role",
+        ),
+        At(
+            "ConnectionMultiplexer.Sentinel.cs (OnManagedConnectionFailed)",
+            "on_disconnect",
+        ),
+        At(
+            "ConnectionMultiplexer.Sentinel.cs:377-419",
+            "sentinel.each_connection sentinel.on_switch",
+        ),
+        At(
+            "DefaultOptionsProvider.cs:154",
+            "command_timeout unsent_timeout",
+        ),
+        At(
+            "PhysicalConnection.cs (RecordConnectionFailed)",
+            "notices_close timeout_resends",
+        ),
+        At(
+            "PhysicalConnection.cs (ReusableReadOnlyCommand)",
+            "readonly",
+        ),
+        At("ConnectionMultiplexer.cs (ActivateAllServers)", "warm_up"),
+        At("ExponentialRetry.cs (ShouldRetry)", "dial_attempts"),
+        At(
+            "ResultProcessor.cs (SetResult)",
+            "on_noreplicas on_readonly on_transient",
+        ),
+        At(
+            "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy)",
+            "dial_timeout",
+        ),
+        At(
+            "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy)",
+            "dial_backoff",
+        ),
+        At("PhysicalConnection.cs:652", "on_timeout"),
+        At("PhysicalBridge.cs (OnHeartbeat), since 2.7.10", "keepalive"),
+        At("ServerEndPoint.cs:658", "resubscribe"),
     ],
     build: || {
         stackexchange(SentinelClientPolicy {
@@ -314,12 +480,18 @@ pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
     source: "StackExchange/StackExchange.Redis 3.1.31",
     release: Some("StackExchange.Redis 3.1.31"),
     read: &[
-        "same places as in stackexchange-redis-2-sentinel: *",
-        "ConnectionMultiplexer.Sentinel.cs:434-499: sentinel.each_connection sentinel.on_switch",
-        "DefaultOptionsProvider.cs:206: command_timeout unsent_timeout",
-        "PhysicalConnection.cs:837: on_timeout",
-        "PhysicalBridge.cs:674-687: keepalive",
-        "ServerEndPoint.cs:778: resubscribe",
+        SamePlacesAs("stackexchange-redis-2-sentinel"),
+        At(
+            "ConnectionMultiplexer.Sentinel.cs:434-499",
+            "sentinel.each_connection sentinel.on_switch",
+        ),
+        At(
+            "DefaultOptionsProvider.cs:206",
+            "command_timeout unsent_timeout",
+        ),
+        At("PhysicalConnection.cs:837", "on_timeout"),
+        At("PhysicalBridge.cs:674-687", "keepalive"),
+        At("ServerEndPoint.cs:778", "resubscribe"),
     ],
     build: || {
         stackexchange(SentinelClientPolicy {
@@ -337,16 +509,22 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     represents: "valkey-go with Sentinel: dials the same address until a Sentinel announces \
                  another, and retries only reads",
     read: &[
-        "same places as in valkey-go-redirect: *",
-        "no CLIENT CAPA with Sentinel: capa",
-        "sentinel.go:605-649: sentinel.ask sentinel.on_switch",
-        "sentinel.go:471: sentinel.check_role",
-        "sentinel.go:366-380: sentinel.each_connection",
-        "sentinel.go:80-100: retry_commands dial_attempts timeout_resends",
-        "sentinel.go:341-349: on_readonly on_transient on_loading on_masterdown on_noreplicas",
-        "sentinel.go (Receive): resubscribe",
-        "sentinel.go (newSentinelClient): warm_up",
-        "measured (reports/presets.md): linger",
+        SamePlacesAs("valkey-go-redirect"),
+        At("no CLIENT CAPA with Sentinel", "capa"),
+        At("sentinel.go:605-649", "sentinel.ask sentinel.on_switch"),
+        At("sentinel.go:471", "sentinel.check_role"),
+        At("sentinel.go:366-380", "sentinel.each_connection"),
+        At(
+            "sentinel.go:80-100",
+            "retry_commands dial_attempts timeout_resends",
+        ),
+        At(
+            "sentinel.go:341-349",
+            "on_readonly on_transient on_loading on_masterdown on_noreplicas",
+        ),
+        At("sentinel.go (Receive)", "resubscribe"),
+        At("sentinel.go (newSentinelClient)", "warm_up"),
+        At("measured (reports/presets.md)", "linger"),
     ],
     build: || Policy {
         capa: false,
@@ -369,16 +547,37 @@ pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
     id: "S1",
     represents: "redis-rs with Sentinel: the application asks for a new connection after an error",
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "sentinel.rs (find_valid_master): sentinel.ask sentinel.check_role",
-        "sentinel.rs (SentinelClient.get_connection): sentinel.each_connection",
-        "sentinel.rs, which subscribes to nothing: sentinel.on_switch",
-        "sentinel.rs:427-445, 1344-1347: ask_over",
-        "sentinel.rs (find_master_address): sentinel.order",
-        "client.rs:66-68: dial_attempts command_timeout timeout_resends notices_close",
-        "client.rs:66-68: dial_timeout on_disconnect readonly resubscribe unsent_timeout warm_up",
-        "connection.rs:2111, after which the application reconnects: on_readonly on_transient",
-        "connection.rs:2111, after which the application reconnects: on_noreplicas",
+        At("no CLIENT CAPA in its source", "capa"),
+        At(
+            "sentinel.rs (find_valid_master)",
+            "sentinel.ask sentinel.check_role",
+        ),
+        At(
+            "sentinel.rs (SentinelClient.get_connection)",
+            "sentinel.each_connection",
+        ),
+        At(
+            "sentinel.rs, which subscribes to nothing",
+            "sentinel.on_switch",
+        ),
+        At("sentinel.rs:427-445, 1344-1347", "ask_over"),
+        At("sentinel.rs (find_master_address)", "sentinel.order"),
+        At(
+            "client.rs:66-68",
+            "dial_attempts command_timeout timeout_resends notices_close",
+        ),
+        At(
+            "client.rs:66-68",
+            "dial_timeout on_disconnect readonly resubscribe unsent_timeout warm_up",
+        ),
+        At(
+            "connection.rs:2111, after which the application reconnects",
+            "on_readonly on_transient",
+        ),
+        At(
+            "connection.rs:2111, after which the application reconnects",
+            "on_noreplicas",
+        ),
     ],
     build: || Policy {
         ask_over: InternalQueryConnMode::New,
@@ -399,11 +598,17 @@ pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
     id: "S2",
     represents: "fred with Sentinel and its default ReconnectPolicy: commands wait while it asks once a second",
     read: &[
-        "same places as in fred: *",
-        "src/router/sentinel.rs:196: sentinel.ask",
-        "src/router/sentinel.rs:236: sentinel.check_role sentinel.close_replica",
-        "src/router/sentinel.rs:318: sentinel.each_connection sentinel.on_switch",
-        "src/router/sentinel.rs:318-347: warm_up",
+        SamePlacesAs("fred"),
+        At("src/router/sentinel.rs:196", "sentinel.ask"),
+        At(
+            "src/router/sentinel.rs:236",
+            "sentinel.check_role sentinel.close_replica",
+        ),
+        At(
+            "src/router/sentinel.rs:318",
+            "sentinel.each_connection sentinel.on_switch",
+        ),
+        At("src/router/sentinel.rs:318-347", "warm_up"),
     ],
     build: || Policy {
         dial_schedule: ConnectBackoffScope::PerCommand,

@@ -1,5 +1,6 @@
 //! Default settings of standalone client libraries without `CLIENT CAPA redirect`.
 
+use super::Citation::{At, OthersAt, SamePlacesAs};
 use super::ClientLibraryPreset;
 use super::neutral::{NO_DIAL_TIMEOUT, no_capa};
 use super::redirecting::{VALKEY_GO_BACKOFF, valkey_go};
@@ -18,18 +19,36 @@ pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/ioredis 6.2.0",
     release: Some("ioredis 6.2.0"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "built/redis/RedisOptions.js:9: dial_timeout",
-        "built/redis/RedisOptions.js:11-16: dial_backoff",
-        "built/redis/event_handler.js (closeHandler): dial_schedule dial_attempts resend_delay",
-        "built/redis/RedisOptions.js (no commandTimeout): command_timeout on_timeout",
-        "built/redis/RedisOptions.js (no commandTimeout): unsent_timeout",
-        "built/redis/RedisOptions.js:48-53: resubscribe timeout_resends readonly",
-        "built/redis/RedisOptions.js:52: on_readonly on_transient on_loading on_masterdown",
-        "built/redis/RedisOptions.js:52: on_noreplicas",
-        "built/redis/RedisOptions.js:17: keepalive",
-        "built/redis/event_handler.js (closeHandler): notices_close on_disconnect",
-        "built/redis/RedisOptions.js (lazyConnect): warm_up",
+        At("no CLIENT CAPA in its source", "capa"),
+        At("built/redis/RedisOptions.js:9", "dial_timeout"),
+        At("built/redis/RedisOptions.js:11-16", "dial_backoff"),
+        At(
+            "built/redis/event_handler.js (closeHandler)",
+            "dial_schedule dial_attempts resend_delay",
+        ),
+        At(
+            "built/redis/RedisOptions.js (no commandTimeout)",
+            "command_timeout on_timeout",
+        ),
+        At(
+            "built/redis/RedisOptions.js (no commandTimeout)",
+            "unsent_timeout",
+        ),
+        At(
+            "built/redis/RedisOptions.js:48-53",
+            "resubscribe timeout_resends readonly",
+        ),
+        At(
+            "built/redis/RedisOptions.js:52",
+            "on_readonly on_transient on_loading on_masterdown",
+        ),
+        At("built/redis/RedisOptions.js:52", "on_noreplicas"),
+        At("built/redis/RedisOptions.js:17", "keepalive"),
+        At(
+            "built/redis/event_handler.js (closeHandler)",
+            "notices_close on_disconnect",
+        ),
+        At("built/redis/RedisOptions.js (lazyConnect)", "warm_up"),
     ],
     build: ioredis,
 };
@@ -41,12 +60,21 @@ pub(super) const IOVALKEY: ClientLibraryPreset = ClientLibraryPreset {
     source: "valkey-io/iovalkey 0.4.0",
     release: Some("iovalkey 0.4.0"),
     read: &[
-        "same places as in ioredis: *",
-        "built/redis/RedisOptions.js:11-13: dial_backoff",
-        "built/redis/RedisOptions.js (no commandTimeout): command_timeout on_timeout",
-        "built/redis/RedisOptions.js:43-48: resubscribe timeout_resends readonly",
-        "built/redis/RedisOptions.js:47: on_readonly on_transient on_loading on_masterdown",
-        "built/redis/RedisOptions.js:47: on_noreplicas",
+        SamePlacesAs("ioredis"),
+        At("built/redis/RedisOptions.js:11-13", "dial_backoff"),
+        At(
+            "built/redis/RedisOptions.js (no commandTimeout)",
+            "command_timeout on_timeout",
+        ),
+        At(
+            "built/redis/RedisOptions.js:43-48",
+            "resubscribe timeout_resends readonly",
+        ),
+        At(
+            "built/redis/RedisOptions.js:47",
+            "on_readonly on_transient on_loading on_masterdown",
+        ),
+        At("built/redis/RedisOptions.js:47", "on_noreplicas"),
     ],
     build: iovalkey,
     ..IOREDIS
@@ -61,17 +89,26 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/jedis v7.5.3",
     release: Some("jedis 7.5.3"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "Protocol.java:27: dial_timeout command_timeout",
-        "DefaultCommandExecutor.java:22-26: dial_attempts timeout_resends on_readonly",
-        "DefaultCommandExecutor.java:22-26: on_transient on_loading on_masterdown on_noreplicas",
-        "DefaultCommandExecutor.java:22-26: on_disconnect notices_close",
-        "Connection.java:363-373: on_timeout",
-        "Connection.java:599: readonly",
-        "JedisPubSubBase.java:106-115: resubscribe",
-        "DefaultCommandExecutor.java:22-26: unsent_timeout",
-        "ConnectionPoolConfig.java:8-15: warm_up",
-        "the JVM's networkaddress.cache.ttl: keepalive",
+        At("no CLIENT CAPA in its source", "capa"),
+        At("Protocol.java:27", "dial_timeout command_timeout"),
+        At(
+            "DefaultCommandExecutor.java:22-26",
+            "dial_attempts timeout_resends on_readonly",
+        ),
+        At(
+            "DefaultCommandExecutor.java:22-26",
+            "on_transient on_loading on_masterdown on_noreplicas",
+        ),
+        At(
+            "DefaultCommandExecutor.java:22-26",
+            "on_disconnect notices_close",
+        ),
+        At("Connection.java:363-373", "on_timeout"),
+        At("Connection.java:599", "readonly"),
+        At("JedisPubSubBase.java:106-115", "resubscribe"),
+        At("DefaultCommandExecutor.java:22-26", "unsent_timeout"),
+        At("ConnectionPoolConfig.java:8-15", "warm_up"),
+        At("the JVM's networkaddress.cache.ttl", "keepalive"),
     ],
     build: || Policy {
         keepalive: Some(KeepalivePolicy {
@@ -90,19 +127,34 @@ pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/lettuce 7.7.0.RELEASE",
     release: Some("lettuce 7.7.0"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "SocketOptions.java:37: dial_timeout",
-        "Delay.java:44-50: dial_backoff",
-        "ConnectionWatchdog.java (scheduleReconnect): dial_schedule",
-        "RedisURI.java:225: command_timeout unsent_timeout",
-        "CommandExpiryWriter.java:187-207: on_timeout",
-        "DefaultEndpoint.java:146: timeout_resends",
-        "StatefulRedisPubSubConnectionImpl.java (activated, resubscribe): resubscribe",
-        "SocketOptions.java:43, 327-331: keepalive",
-        "ConnectionWatchdog.java (scheduleReconnect): dial_attempts notices_close resend_delay",
-        "AsyncCommand.java:120-126: on_noreplicas on_readonly on_transient",
-        "ConnectionWatchdog.java (scheduleReconnect): on_disconnect",
-        "RedisClient.java (connect): readonly warm_up",
+        At("no CLIENT CAPA in its source", "capa"),
+        At("SocketOptions.java:37", "dial_timeout"),
+        At("Delay.java:44-50", "dial_backoff"),
+        At(
+            "ConnectionWatchdog.java (scheduleReconnect)",
+            "dial_schedule",
+        ),
+        At("RedisURI.java:225", "command_timeout unsent_timeout"),
+        At("CommandExpiryWriter.java:187-207", "on_timeout"),
+        At("DefaultEndpoint.java:146", "timeout_resends"),
+        At(
+            "StatefulRedisPubSubConnectionImpl.java (activated, resubscribe)",
+            "resubscribe",
+        ),
+        At("SocketOptions.java:43, 327-331", "keepalive"),
+        At(
+            "ConnectionWatchdog.java (scheduleReconnect)",
+            "dial_attempts notices_close resend_delay",
+        ),
+        At(
+            "AsyncCommand.java:120-126",
+            "on_noreplicas on_readonly on_transient",
+        ),
+        At(
+            "ConnectionWatchdog.java (scheduleReconnect)",
+            "on_disconnect",
+        ),
+        At("RedisClient.java (connect)", "readonly warm_up"),
     ],
     build: lettuce,
 };
@@ -115,18 +167,27 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/node-redis 6.4.0: @redis/client",
     release: Some("node-redis 6.4.0"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "dist/lib/client/socket.js:47: dial_timeout",
-        "dist/lib/client/socket.js:450-460: dial_backoff dial_attempts dial_schedule",
-        "dist/lib/client/commands-queue.js (addCommand): command_timeout on_timeout",
-        "dist/lib/defaults.js:5: unsent_timeout",
-        "dist/lib/client/index.js:688: timeout_resends",
-        "dist/lib/client/pub-sub.js:343: resubscribe",
-        "dist/lib/client/socket.js:124-125: keepalive",
-        "dist/lib/client/socket.js:333-365: notices_close",
-        "dist/lib/client/commands-queue.js:143: on_noreplicas on_transient on_readonly",
-        "dist/lib/client/socket.js:178-251: on_disconnect warm_up",
-        "dist/lib/client/index.js:623: readonly",
+        At("no CLIENT CAPA in its source", "capa"),
+        At("dist/lib/client/socket.js:47", "dial_timeout"),
+        At(
+            "dist/lib/client/socket.js:450-460",
+            "dial_backoff dial_attempts dial_schedule",
+        ),
+        At(
+            "dist/lib/client/commands-queue.js (addCommand)",
+            "command_timeout on_timeout",
+        ),
+        At("dist/lib/defaults.js:5", "unsent_timeout"),
+        At("dist/lib/client/index.js:688", "timeout_resends"),
+        At("dist/lib/client/pub-sub.js:343", "resubscribe"),
+        At("dist/lib/client/socket.js:124-125", "keepalive"),
+        At("dist/lib/client/socket.js:333-365", "notices_close"),
+        At(
+            "dist/lib/client/commands-queue.js:143",
+            "on_noreplicas on_transient on_readonly",
+        ),
+        At("dist/lib/client/socket.js:178-251", "on_disconnect warm_up"),
+        At("dist/lib/client/index.js:623", "readonly"),
     ],
     build: node_redis,
 };
@@ -139,20 +200,50 @@ pub(super) const VALKEY_GLIDE: ClientLibraryPreset = ClientLibraryPreset {
     source: "valkey-io/valkey-glide v2.5.1",
     release: Some("valkey-glide 2.5.1"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "glide-core/src/client/types.rs:57: dial_timeout",
-        "glide-core/redis-rs/redis/src/retry_strategies.rs:17-111: dial_backoff dial_attempts",
-        "glide-core/src/client/reconnecting_connection.rs (reconnect): dial_schedule",
-        "glide-core/src/pubsub/synchronizer.rs: resubscribe",
-        "glide-core/src/client/mod.rs:55: command_timeout unsent_timeout",
-        "glide-core/src/client/mod.rs:336: on_timeout",
-        "glide-core/redis-rs/redis/src/aio/tokio.rs:156-173 (connect_tcp): keepalive",
-        "glide-core/src/client/standalone_client.rs:759-776: timeout_resends on_readonly",
-        "glide-core/src/client/standalone_client.rs:759-776: on_transient on_loading",
-        "glide-core/src/client/standalone_client.rs:759-776: on_masterdown on_noreplicas",
-        "glide-core/src/client/standalone_client.rs:759-776: on_disconnect",
-        "glide-core/src/client/standalone_client.rs:945-949: notices_close",
-        "glide-core/src/client/standalone_client.rs (create_client): warm_up readonly",
+        At("no CLIENT CAPA in its source", "capa"),
+        At("glide-core/src/client/types.rs:57", "dial_timeout"),
+        At(
+            "glide-core/redis-rs/redis/src/retry_strategies.rs:17-111",
+            "dial_backoff dial_attempts",
+        ),
+        At(
+            "glide-core/src/client/reconnecting_connection.rs (reconnect)",
+            "dial_schedule",
+        ),
+        At("glide-core/src/pubsub/synchronizer.rs", "resubscribe"),
+        At(
+            "glide-core/src/client/mod.rs:55",
+            "command_timeout unsent_timeout",
+        ),
+        At("glide-core/src/client/mod.rs:336", "on_timeout"),
+        At(
+            "glide-core/redis-rs/redis/src/aio/tokio.rs:156-173 (connect_tcp)",
+            "keepalive",
+        ),
+        At(
+            "glide-core/src/client/standalone_client.rs:759-776",
+            "timeout_resends on_readonly",
+        ),
+        At(
+            "glide-core/src/client/standalone_client.rs:759-776",
+            "on_transient on_loading",
+        ),
+        At(
+            "glide-core/src/client/standalone_client.rs:759-776",
+            "on_masterdown on_noreplicas",
+        ),
+        At(
+            "glide-core/src/client/standalone_client.rs:759-776",
+            "on_disconnect",
+        ),
+        At(
+            "glide-core/src/client/standalone_client.rs:945-949",
+            "notices_close",
+        ),
+        At(
+            "glide-core/src/client/standalone_client.rs (create_client)",
+            "warm_up readonly",
+        ),
     ],
     build: glide,
 };
@@ -166,17 +257,23 @@ pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/redis-py 8.2.1",
     release: Some("redis-py 8.2.1"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "redis/_defaults.py:7-8: dial_timeout command_timeout",
-        "redis/_defaults.py:37-39: dial_attempts timeout_resends",
-        "redis/backoff.py:193-194: dial_backoff resend_delay",
-        "redis/client.py:959-985: on_timeout on_disconnect on_readonly on_transient on_noreplicas",
-        "redis/exceptions.py (BusyLoadingError is a ConnectionError): on_loading",
-        "redis/client.py:1326: resubscribe",
-        "redis/connection.py:4440: notices_close",
-        "redis/_defaults.py:12-33: keepalive",
-        "redis/connection.py:4371-4449: unsent_timeout warm_up",
-        "redis/connection.py (on_connect): readonly",
+        At("no CLIENT CAPA in its source", "capa"),
+        At("redis/_defaults.py:7-8", "dial_timeout command_timeout"),
+        At("redis/_defaults.py:37-39", "dial_attempts timeout_resends"),
+        At("redis/backoff.py:193-194", "dial_backoff resend_delay"),
+        At(
+            "redis/client.py:959-985",
+            "on_timeout on_disconnect on_readonly on_transient on_noreplicas",
+        ),
+        At(
+            "redis/exceptions.py (BusyLoadingError is a ConnectionError)",
+            "on_loading",
+        ),
+        At("redis/client.py:1326", "resubscribe"),
+        At("redis/connection.py:4440", "notices_close"),
+        At("redis/_defaults.py:12-33", "keepalive"),
+        At("redis/connection.py:4371-4449", "unsent_timeout warm_up"),
+        At("redis/connection.py (on_connect)", "readonly"),
     ],
     build: redis_py,
 };
@@ -189,11 +286,20 @@ pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis-rs/redis-rs redis-1.8.5",
     release: Some("redis-rs 1.8.5"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "redis/src/client.rs:66-68: dial_attempts command_timeout notices_close",
-        "redis/src/connection.rs:2111: timeout_resends on_readonly on_transient on_noreplicas",
-        "redis/src/client.rs:66-68: dial_timeout on_disconnect readonly resubscribe",
-        "redis/src/client.rs:66-68: unsent_timeout warm_up",
+        At("no CLIENT CAPA in its source", "capa"),
+        At(
+            "redis/src/client.rs:66-68",
+            "dial_attempts command_timeout notices_close",
+        ),
+        At(
+            "redis/src/connection.rs:2111",
+            "timeout_resends on_readonly on_transient on_noreplicas",
+        ),
+        At(
+            "redis/src/client.rs:66-68",
+            "dial_timeout on_disconnect readonly resubscribe",
+        ),
+        At("redis/src/client.rs:66-68", "unsent_timeout warm_up"),
     ],
     build: bare_connection,
 };
@@ -207,17 +313,29 @@ pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
     source: "aembke/fred.rs v10.1.0",
     release: Some("fred 10.1.0"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "src/types/config.rs:124-133: dial_backoff dial_attempts",
-        "src/types/config.rs:474-488: dial_timeout timeout_resends",
-        "src/types/config.rs:535-538: command_timeout",
-        "src/router/utils.rs:383-408: resend_delay on_disconnect dial_schedule",
-        "src/router/responses.rs:282-293: on_readonly on_transient on_noreplicas",
-        "src/router/commands.rs (read_or_write): notices_close",
-        "src/types/config.rs:535-538: unsent_timeout",
-        "src/router/replicas.rs:277: readonly",
-        "src/clients/pubsub.rs:342, which the application must call: resubscribe",
-        "src/router/utils.rs:383-408: warm_up",
+        At("no CLIENT CAPA in its source", "capa"),
+        At("src/types/config.rs:124-133", "dial_backoff dial_attempts"),
+        At(
+            "src/types/config.rs:474-488",
+            "dial_timeout timeout_resends",
+        ),
+        At("src/types/config.rs:535-538", "command_timeout"),
+        At(
+            "src/router/utils.rs:383-408",
+            "resend_delay on_disconnect dial_schedule",
+        ),
+        At(
+            "src/router/responses.rs:282-293",
+            "on_readonly on_transient on_noreplicas",
+        ),
+        At("src/router/commands.rs (read_or_write)", "notices_close"),
+        At("src/types/config.rs:535-538", "unsent_timeout"),
+        At("src/router/replicas.rs:277", "readonly"),
+        At(
+            "src/clients/pubsub.rs:342, which the application must call",
+            "resubscribe",
+        ),
+        At("src/router/utils.rs:383-408", "warm_up"),
     ],
     build: fred,
 };
@@ -230,11 +348,20 @@ pub(super) const HIREDIS: ClientLibraryPreset = ClientLibraryPreset {
     source: "redis/hiredis v0.14.1",
     release: Some("hiredis 0.14.1"),
     read: &[
-        "no CLIENT CAPA on the wire: capa",
-        "hiredis.c:656-666: dial_attempts command_timeout",
-        "hiredis.c:780-806, 856-884: timeout_resends notices_close",
-        "hiredis.c:656-666: dial_timeout on_disconnect readonly unsent_timeout warm_up",
-        "hiredis.c:780-806, 856-884: on_readonly on_transient on_noreplicas resubscribe",
+        At("no CLIENT CAPA on the wire", "capa"),
+        At("hiredis.c:656-666", "dial_attempts command_timeout"),
+        At(
+            "hiredis.c:780-806, 856-884",
+            "timeout_resends notices_close",
+        ),
+        At(
+            "hiredis.c:656-666",
+            "dial_timeout on_disconnect readonly unsent_timeout warm_up",
+        ),
+        At(
+            "hiredis.c:780-806, 856-884",
+            "on_readonly on_transient on_noreplicas resubscribe",
+        ),
     ],
     build: bare_connection,
 };
@@ -247,9 +374,15 @@ pub(super) const VALKEY_GO_FAILOVER: ClientLibraryPreset = ClientLibraryPreset {
     source: "valkey-io/valkey-go v1.0.76 and pull request 142",
     release: Some("valkey-go, pull request 142 at ee65079"),
     read: &[
-        "same places as in valkey-go-redirect: *",
-        "pull request 142 (ee65079), standalone.go:205-345: capa on_readonly refresh",
-        "standalone.go (newStandaloneClient), which dials the configured nodes: warm_up",
+        SamePlacesAs("valkey-go-redirect"),
+        At(
+            "pull request 142 (ee65079), standalone.go:205-345",
+            "capa on_readonly refresh",
+        ),
+        At(
+            "standalone.go (newStandaloneClient), which dials the configured nodes",
+            "warm_up",
+        ),
     ],
     build: valkey_go_failover,
 };
@@ -263,8 +396,8 @@ pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
     source: "StackExchange/StackExchange.Redis 3.1.31",
     release: Some("StackExchange.Redis 3.1.31"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "as in stackexchange-redis-cluster: *",
+        At("no CLIENT CAPA in its source", "capa"),
+        OthersAt("as in stackexchange-redis-cluster"),
     ],
     build: stackexchange,
 };

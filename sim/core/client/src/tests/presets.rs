@@ -1,6 +1,7 @@
 //! Every preset's distinguishing parameters, pinned.
 
 use super::*;
+use crate::presets::Citation;
 
 #[test]
 fn names_are_unique_and_every_preset_is_sound() {
@@ -369,24 +370,32 @@ fn more_libraries_know_clusters() {
 fn each_citation_names_a_parameter_once() {
     for preset in PRESETS {
         let parameters = preset.parameters();
-        let mut read: Vec<_> = preset.citations().collect();
-        assert_eq!(read.is_empty(), preset.release.is_none(), "{}", preset.name);
-        for (place, name) in &read {
-            let known = if *name == "*" {
-                place
-                    .rsplit("as in ")
-                    .next()
-                    .and_then(crate::preset)
-                    .is_some()
-            } else {
-                parameters.iter().any(|parameter| parameter.name == *name)
-            };
-            assert!(known, "{}: {place}: {name}", preset.name);
+        let is_hypothetical = preset.release.is_none();
+        assert_eq!(preset.read.is_empty(), is_hypothetical, "{}", preset.name);
+
+        let mut cited = Vec::new();
+        let mut relatives = Vec::new();
+        for citation in preset.read {
+            match *citation {
+                Citation::At(_, names) => cited.extend(names.split(' ')),
+                Citation::OthersAt(place) => relatives.extend(place.rsplit("as in ").next()),
+                Citation::SamePlacesAs(relative) => relatives.push(relative),
+            }
         }
-        let all = read.len();
-        read.sort_by_key(|(_, name)| *name);
-        read.dedup_by_key(|(_, name)| *name);
-        assert_eq!(read.len(), all, "{}", preset.name);
+
+        assert!(relatives.len() <= 1, "{}", preset.name);
+        for relative in relatives {
+            assert!(
+                crate::preset(relative).is_some(),
+                "{}: {relative}",
+                preset.name
+            );
+        }
+        for (index, name) in cited.iter().enumerate() {
+            let is_known = parameters.iter().any(|parameter| parameter.name == *name);
+            assert!(is_known, "{}: {name}", preset.name);
+            assert!(!cited[..index].contains(name), "{}: {name}", preset.name);
+        }
     }
 }
 
