@@ -6,6 +6,7 @@ use proptest::prelude::*;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::scenario::{parse, to_yaml};
 use rebound_sim::trace::NoTrace;
+use rebound_stored::migrations::reproducer::seed_and_symptom;
 use serde_json::{Value, json};
 
 use crate::program::Lab;
@@ -235,16 +236,16 @@ fn every_built_in_scenario_states_its_format() {
 }
 
 #[test]
-fn a_description_selects_no_seed_to_keep() {
-    let kept = |description: &str| {
-        let lab = lab(&format!(
-            "format: 1\ndescription: {description}\n{BOUNCING}"
-        ));
-        let ended = lab.run(&words("check s.yaml --keep"));
-        let entries = std::fs::read_to_string(lab.path("regressions.json"));
-        (ended.code, entries.ok())
-    };
-    assert_eq!(kept("With --seed 7 it shows bounce."), kept("It bounces."));
+fn a_description_names_a_seed_only_as_a_search_of_an_earlier_release_wrote_it() {
+    let source = "Found by rebound sweep --swarm in small, under 8.0.0-rc1.";
+    let description = "With --seed 7 it shows bounce.";
+    assert_eq!(seed_and_symptom(source, description), Some(("7", "bounce")));
+
+    assert_eq!(seed_and_symptom("Our incident", description), None);
+    assert_eq!(
+        seed_and_symptom(source, &format!("Beware. {description}")),
+        None
+    );
 }
 
 /// Returns prose, which is often a part of a sentence that Rebound has written into scenarios.
