@@ -458,6 +458,7 @@ impl Plan {
         let mut fields = self.written.as_object().cloned().unwrap_or_default();
         for field in [
             "$schema",
+            "format",
             "description",
             "source",
             "reproduces",
