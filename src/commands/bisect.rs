@@ -21,6 +21,7 @@ use crate::exit::{Exit, Failure};
 use crate::interrupts;
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, detection_limit, grouped, wrap, wrapped_row};
+use crate::render::text::former_defaults;
 use crate::render::text::own_versions;
 
 const STOPPED: &str = "\nThe bisection was stopped. It has only the rows that had finished.\n";
@@ -79,8 +80,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
     let report = out.with_spinner(&title, || rebound_batch::bisect(&options))?;
     out.report(&report, |out| {
-        let text = text(out, &report, &options, &suggest);
-        if report.stopped { text + STOPPED } else { text }
+        let ending = if report.stopped { STOPPED } else { "" };
+        former_defaults::text(out, &report.former_defaults)
+            + &text(out, &report, &options, &suggest)
+            + ending
     })?;
 
     // `same` is the signature of the finding, and is missing if no run has one.

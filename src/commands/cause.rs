@@ -12,6 +12,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::render::document::{Document, gap, wide_paragraph};
 use crate::render::text::format::instant;
+use crate::render::text::former_defaults;
 use crate::render::text::root_cause::statements;
 use crate::{interrupts, progress};
 
@@ -52,7 +53,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         interruption: interrupts::graceful_interruption()?,
     };
     let report = analyse(&options, out)?;
-    out.report(&report, |out| document(&report).text(out.view()))?;
+    out.report(&report, |out| {
+        former_defaults::text(out, &report.former_defaults) + &document(&report).text(out.view())
+    })?;
 
     if report.stopped || report.delays.is_some_and(|delays| !delays.is_answer()) {
         Ok(Exit::Inconclusive)

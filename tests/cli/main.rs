@@ -15,6 +15,7 @@ mod diagrams;
 mod documents;
 mod drawn;
 mod equivalence;
+mod exact_values;
 mod explanations;
 mod explorations;
 #[cfg(unix)]
@@ -55,6 +56,7 @@ mod programs;
 mod real_servers;
 mod regressions;
 mod remedy_claims;
+mod removed_libraries;
 mod reports;
 mod resharding;
 mod retests;
@@ -63,6 +65,7 @@ mod samples;
 #[path = "../sampling/mod.rs"]
 mod sampling;
 mod sarif_text;
+mod scenario_formats;
 mod scenario_secrets;
 mod serve;
 mod shards;

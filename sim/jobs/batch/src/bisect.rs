@@ -7,7 +7,7 @@ use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{
     CheckId, FindingIdentity, FindingSignature, Harm, Recurrence, RunReport, Verdict,
 };
-use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::{FormerDefaults, Plan};
 use rebound_sim::valkey::{Behaviour, Remedy, VersionRuleAccessor};
 use rebound_sim::world::ScenarioRunner;
 use rebound_trial::comparison::{FigurePair, HarmFigures, PairedHarm, replacement};
@@ -64,6 +64,9 @@ pub struct BisectReport {
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
+    /// The values that the scenario has taken from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
+    pub former_defaults: FormerDefaults,
     /// The starting behaviour, and how many of its runs have the finding.
     pub under: VersionFindingRate,
     /// The number of seeds run under each behaviour.
@@ -102,7 +105,7 @@ impl BisectReport {
 }
 
 /// The runs of one behaviour.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BisectedVersion {
     /// Its name. A version with one rule of another has one such as `8.0.1 with capa of 7.2.7`.
@@ -155,11 +158,15 @@ impl BisectedVersion {
         let seeds = &options.seeds;
         let mut row = BisectedVersion {
             version: version.name.to_owned(),
+            runs: 0,
+            altered: 0,
+            inconclusive: 0,
+            harm_changes: Vec::new(),
+            replaced_by: None,
             command: format!(
                 "rebound sweep {scenario} --seeds {seeds} {}",
                 version.options()
             ),
-            ..BisectedVersion::default()
         };
 
         let mut pairs = PairedHarm::default();
@@ -282,6 +289,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let mut report = BisectReport {
         schema: "rebound.bisect/1".to_owned(),
         scenario: options.plan.name.clone(),
+        former_defaults: options.plan.former_defaults(&[options.version]),
         under: under.rate(),
         seeds: options.seeds.count(),
         seed_range: options.seeds.clone(),

@@ -247,6 +247,7 @@ pub fn check(
             skipped: selection.skipped,
             warnings,
             stopped,
+            former_defaults: report::ScenarioFormerDefaults::of(&items),
             harm_changes: harm_changes.cloned().collect(),
             smallest_clean_sample: samples::smallest_clean(&items, &judged),
             ..CheckReport::new(&judged)

@@ -2,6 +2,7 @@
 
 use itertools::Itertools;
 use rebound_sim::results::{MODEL, ScenarioTestResult, ScenarioTestTotals};
+use rebound_sim::scenario::FormerDefaults;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -9,10 +10,11 @@ use super::baseline::KeptHarmChange;
 use super::execute::{RegressionTaskResult, is_untested};
 use super::retest::RetestedSeed;
 use super::selection::SkippedFile;
+use super::tasks::RegressionTask;
 use super::versions::KeptVersionWarning;
 
 /// The result of `rebound check --format json`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CheckReport {
     /// Always `rebound.check/1`.
@@ -33,6 +35,9 @@ pub struct CheckReport {
     /// The kept seeds that run another version than their scenario names. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<KeptVersionWarning>,
+    /// The scenarios that have taken values from the defaults of format 1. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_defaults: Vec<ScenarioFormerDefaults>,
     /// The clear differences between the harm of kept seeds and their entries. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub harm_changes: Vec<KeptHarmChange>,
@@ -50,6 +55,33 @@ pub struct CheckReport {
     /// The fewest seeds with which an expectation that needs no flagged run has passed.
     #[serde(skip)]
     pub smallest_clean_sample: Option<u64>,
+}
+
+/// A scenario whose seeds or expectations were checked under the defaults of format 1.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ScenarioFormerDefaults {
+    /// The scenario's name.
+    pub scenario: String,
+    /// The values that it has taken.
+    pub values: FormerDefaults,
+}
+
+impl ScenarioFormerDefaults {
+    /// Returns those of `tasks`, each once.
+    pub(super) fn of(tasks: &[RegressionTask]) -> Vec<ScenarioFormerDefaults> {
+        let mut all = Vec::new();
+        for task in tasks {
+            let taken = ScenarioFormerDefaults {
+                scenario: task.plan.name.clone(),
+                values: task.plan.former_defaults(&[task.version]),
+            };
+            if !taken.values.is_empty() && !all.contains(&taken) {
+                all.push(taken);
+            }
+        }
+        all
+    }
 }
 
 impl CheckReport {
@@ -73,7 +105,14 @@ impl CheckReport {
             items,
             still_flagged: still_flagged.collect(),
             untested_rules: untested_rules.collect(),
-            ..CheckReport::default()
+            stopped: false,
+            skipped: Vec::new(),
+            warnings: Vec::new(),
+            former_defaults: Vec::new(),
+            harm_changes: Vec::new(),
+            retested: Vec::new(),
+            next: Vec::new(),
+            smallest_clean_sample: None,
         }
     }
 
@@ -100,6 +139,7 @@ impl CheckReport {
         self.totals = ScenarioTestTotals::of(&self.items);
         self.skipped.extend(other.skipped);
         self.warnings.extend(other.warnings);
+        self.former_defaults.extend(other.former_defaults);
         self.harm_changes.extend(other.harm_changes);
         self.retested.extend(other.retested);
         self.next.extend(other.next);

@@ -10,6 +10,7 @@ use rebound_sim::results::{CheckId, FindingDetail, Owner, RunHarm, UnjudgedRepea
 use rebound_sim::scenario::programs::ProgramExecution;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::{Plan, scenario_arguments};
+use rebound_stored::migrations::scenario_format::without_format;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::facts::FindingFact;
 use rebound_trial::figures::FailoverFigures;
@@ -40,7 +41,7 @@ const MAX_OUTAGES: usize = 4;
 const MAX_MESSAGES: usize = 5;
 
 /// The result of one combination.
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct CombinationResult {
     pub program: usize,
     pub failover: FailoverKind,
@@ -145,7 +146,7 @@ fn diagnose(run: &TrialRun, reason: &TrialReason, followed_for: Option<Duration>
 
 /// Returns a name that no other scenario gets, so that a regression seed can refer to it.
 pub(super) fn file_name(stem: &str, scenario: &Value) -> String {
-    let hash = xxh3_64(scenario.to_string().as_bytes()) as u32;
+    let hash = xxh3_64(without_format(scenario).to_string().as_bytes()) as u32;
     format!("{stem}-{hash:08x}.json")
 }
 
@@ -193,6 +194,10 @@ impl Combination<'_> {
             check: reason.kind().name().to_owned(),
             cause: reason.cause().to_owned(),
             is_doubt: remark.result == TrialResult::Inconclusive,
+            subject: String::new(),
+            request_kind: String::new(),
+            remedies: Vec::new(),
+            diagnosis: None,
             request: reason.request().unwrap_or(&self.kind.pattern).to_owned(),
             why,
             summary,
@@ -206,7 +211,6 @@ impl Combination<'_> {
             scenario: scenario.clone(),
             trace,
             file: case.plan.path.clone(),
-            ..TestFinding::default()
         })
     }
 
@@ -451,9 +455,20 @@ impl Combination<'_> {
         let mut result = CombinationResult {
             program: self.program,
             failover,
+            figures: None,
+            harm: None,
+            failures: Vec::new(),
+            doubts: Vec::new(),
+            not_judged: None,
+            harms: Vec::new(),
+            unjudged_repeats: Vec::new(),
+            new_output: Vec::new(),
             scenario: Some(scenario.clone()),
+            trace: None,
+            execution: None,
             files: self.opened_files(options, &[]),
-            ..CombinationResult::default()
+            profile: None,
+            mixed_transports: None,
         };
 
         let doubt = |check: CheckId, why, trace| {
