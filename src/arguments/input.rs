@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use rebound_batch::check::CheckReport;
 use rebound_batch::files;
 use rebound_batch::stored::{ReportFromCheckpoints, inspect, is_checkpoint};
 use rebound_sim::scenario::{nearest, resembles_scenario, reword_serde_error};
+use rebound_stored::migrations;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
@@ -258,7 +260,12 @@ fn parse(text: &str, kind: ReportPageKind) -> Result<ReportDocument, String> {
         ReportPageKind::Test => ReportDocument::Test(Box::new(deserialize(text, kind)?)),
         ReportPageKind::Audit => ReportDocument::Audit(Box::new(deserialize(text, kind)?)),
         ReportPageKind::Check => {
-            ReportDocument::Check(Box::new(deserialize(text, kind)?), Vec::new())
+            // Only the text as it was written gives an error its position.
+            let _: CheckReport = deserialize(text, kind)?;
+            let mut report: Value = deserialize(text, kind)?;
+            migrations::check::migrate(&mut report);
+            let report = deserialize(&report.to_string(), kind)?;
+            ReportDocument::Check(Box::new(report), Vec::new())
         }
     })
 }

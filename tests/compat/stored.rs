@@ -299,6 +299,14 @@ fn the_scenario_that_a_drill_saved_still_loses_its_writes() {
 }
 
 #[test]
+fn the_page_of_a_stored_check_says_which_seeds_are_still_flagged() {
+    for release in Release::with("ruled") {
+        release.expect("report check.json --out check.html", &[0]);
+        assert!(release.read("check.html").contains("Still flagged"));
+    }
+}
+
+#[test]
 fn a_stated_rule_and_a_starter_keep_their_results() {
     for release in Release::with("ruled") {
         assert!(has_bounce(

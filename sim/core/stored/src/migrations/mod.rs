@@ -12,6 +12,7 @@
 //! 3. Test it in `tests/compat` with that release's fixture, which must never be edited.
 
 pub mod audit;
+pub mod check;
 pub mod checkpoint;
 pub mod figures;
 pub mod library_names;

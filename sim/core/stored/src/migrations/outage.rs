@@ -1,7 +1,6 @@
 //! The outages in results of releases up to `70d0671`, whose phases have no `obstacle`.
 //!
-//! Such a phase has its obstacle only as a sentence. This is the one place that reads a sentence as
-//! data.
+//! Such a phase has its obstacle only as a sentence.
 
 /// Removes the client's group from a stored sentence, so that it compares with another group's.
 ///
