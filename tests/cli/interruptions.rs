@@ -82,7 +82,7 @@ fn every_command_with_many_runs_prints_its_results_so_far() {
     let lab = lab();
     lab.write("f.yaml", BOUNCING);
     let cases = [
-        ("bisect f.yaml", 1, "bounce"),
+        ("bisect f.yaml --seeds 6..100000", 1, "bounce"),
         (
             "check f.yaml --seeds-per-scenario 1000000",
             3,

@@ -89,7 +89,7 @@ pub struct BisectReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub own_versions: Option<OwnVersions>,
     /// True if the bisection was stopped, so that seeds or rows may be missing. Otherwise missing.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stopped: bool,
 }
 

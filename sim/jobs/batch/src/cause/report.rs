@@ -66,7 +66,7 @@ pub struct RootCauseReport {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delays: Option<DelayAblation>,
     /// True if the analysis was stopped, so that its later parts are missing. Otherwise missing.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stopped: bool,
 }
 
