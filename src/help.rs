@@ -156,7 +156,8 @@ pub fn option_applies_to(option: &str, command: &str) -> bool {
                 | "test"
                 | "versions"
         ),
-        "git_bisect" => !is_a_listing && !matches!(command, "init" | "tui"),
+        "git_bisect" => !is_a_listing && !matches!(command, "init" | "report" | "tui"),
+        "color" => !prints_a_file,
         _ => true,
     }
 }

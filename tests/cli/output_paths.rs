@@ -168,12 +168,36 @@ fn a_checkpoint_has_one_writer_until_that_one_ends() {
          until [ -e .rebound-writer-part.json.lock ] || ! kill -0 $!; do sleep 0.01; done; \
          {endless} --shard 2/2; echo $? > codes; \
          rebound merge state.json -o link; echo $? >> codes; \
+         rebound run s.yaml -o part.json; echo $? >> codes; \
          kill -KILL $!; wait; rm -f part.json; \
          rebound {SWEEP} --resume part.json; echo $? >> codes"
     ));
 
-    assert_eq!(lab.read("codes"), "2\n2\n1\n", "{}", ended.stderr);
+    assert_eq!(lab.read("codes"), "2\n2\n2\n1\n", "{}", ended.stderr);
     let refusals = ended.stderr.matches("another command is writing it");
-    assert_eq!(refusals.count(), 2, "{}", ended.stderr);
+    assert_eq!(refusals.count(), 3, "{}", ended.stderr);
     assert!(!lab.path(".rebound-writer-part.json.lock").exists());
+}
+
+#[test]
+fn a_link_to_a_missing_file_is_a_second_name_of_that_file() {
+    let lab = lab_with_checkpoint();
+    let ended = lab.shell(&format!(
+        "ln -s new.x link; rebound {SWEEP} --junit link --sarif new.x"
+    ));
+
+    assert_eq!(ended.code, 2);
+    assert!(ended.stderr.contains("both name"), "{}", ended.stderr);
+}
+
+#[test]
+fn a_scenario_for_standard_output_needs_no_force() {
+    let lab = lab_with_checkpoint();
+    lab.shell("echo before > log; rebound init --no-variations -o /dev/stdout >> log");
+
+    let log = lab.read("log");
+    assert!(
+        log.starts_with("before\n") && log.contains("\"nodes\""),
+        "{log}"
+    );
 }

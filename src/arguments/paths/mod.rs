@@ -185,7 +185,11 @@ impl<'a> CommandPaths<'a> {
         {
             files::prepare_folder(parent)?;
         }
-        Ok(files::probe(output.path)?)
+        files::probe(output.path)?;
+
+        // Another command may be about to save its first checkpoint there.
+        files::lock_as_only_writer(output.path)?;
+        Ok(())
     }
 }
 
@@ -218,6 +222,7 @@ fn is_same_file(first: &Path, second: &Path) -> bool {
         return first.is_file() && first.dev() == second.dev() && first.ino() == second.ino();
     }
 
+    let (first, second) = (files::resolve_links(first), files::resolve_links(second));
     let folder = |path: &Path| Path::new(".").join(path).with_file_name("");
-    first.file_name() == second.file_name() && files::are_same(&folder(first), &folder(second))
+    first.file_name() == second.file_name() && files::are_same(&folder(&first), &folder(&second))
 }

@@ -24,7 +24,7 @@ use crate::arguments::{
     check_runnable, load_plan, versions_named,
 };
 use crate::exit::{Exit, Failure};
-use crate::interrupts::interrupted;
+use crate::interrupts::{enable_graceful_stop, interrupted};
 use crate::output::{Output, ReportView, print_message};
 use crate::render::document::{Document, gap, line};
 use crate::render::html;
@@ -139,6 +139,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.scenarios.is_empty() || arguments.benchmark.takes_scenarios() {
         return benchmark::run(arguments, out);
     }
+
+    // The sample is sized before the first run.
+    enable_graceful_stop()?;
 
     // Real servers follow the modelled versions that `--versions` names, if any.
     let real = real_servers(arguments)?;

@@ -173,7 +173,7 @@ impl DeploymentArguments {
             let has_content = path
                 .metadata()
                 .is_ok_and(|file| file.is_file() && file.len() > 0);
-            if has_content && !self.force {
+            if has_content && !self.force && !rebound_batch::files::is_written_in_place(path) {
                 return Err(Failure::usage(format!(
                     "{} exists: pass --force to replace it",
                     path.display()

@@ -22,6 +22,7 @@ use crate::arguments::{
     TimeWindowArguments, TraceHashArgument, parse_seed_range, reject_configuration,
 };
 use crate::exit::{Exit, Failure};
+use crate::interrupts::interrupted;
 use crate::output::{Output, sanitize};
 use crate::render::report::index::KIND;
 use crate::render::report::{ReportDocument, page};
@@ -149,7 +150,19 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         format!(", without a diagram: {}", sanitize::message(why))
     });
     let kind = document.kind().name();
-    announce(arguments, kind, &path, &remark, &statuses, out)
+    let exit = announce(
+        arguments,
+        kind,
+        &writer::written_path(&path),
+        &remark,
+        &statuses,
+        out,
+    )?;
+    Ok(if interrupted() {
+        Exit::Inconclusive
+    } else {
+        exit
+    })
 }
 
 /// Prints the page's path, and opens the page for `--open`.

@@ -63,7 +63,11 @@ fn the_files_of_each_start_are_kept_on_request() {
         json!([{"at": "500ms", "do": {"crash": {"node": "app", "restart_after": "100ms"}}}]),
     );
     lab.write("old.txt", "old\n");
-    lab.write("out/s-seed-1/programs/app-3/output.log", "stale");
+    output(
+        &lab,
+        "run s.json --keep-files out -- sh -c 'echo stale > gone; exit 1'",
+        1,
+    );
     let program = "echo new >> old.txt; ln -s s.json link; sleep 1; echo late > $TMPDIR/t; exit 1";
     output(
         &lab,
@@ -101,7 +105,7 @@ fn lab_with_kept_files() -> Lab {
 
 /// Returns the name and the contents of each file in the folder of a kept run.
 fn kept_files(lab: &Lab) -> String {
-    lab.shell("cd out/* && grep -R ''").stdout
+    lab.shell("cd out/* && grep -R '' *").stdout
 }
 
 const EARLIER_FILES: &str = "programs/program-1/output.log:earlier\n";
@@ -152,4 +156,25 @@ fn a_complete_run_replaces_the_kept_files_and_the_remains_of_a_killed_run() {
 
     output(&lab, "run --keep-files out -- echo later", 0);
     assert_eq!(kept_files(&lab), "programs/program-1/output.log:later\n");
+}
+
+#[test]
+fn a_run_leaves_the_files_that_the_user_has_added() {
+    let lab = lab_with_kept_files();
+    lab.shell("cd out/*/programs && mkdir mine && echo a > mine/notes && echo b > program-1/notes");
+
+    for _ in 0..2 {
+        output(&lab, "run --keep-files out -- echo later", 0);
+        let kept = kept_files(&lab);
+        let mut kept = Vec::from_iter(kept.lines());
+        kept.sort();
+        assert_eq!(
+            kept,
+            [
+                "programs/mine/notes:a",
+                "programs/program-1/notes:b",
+                "programs/program-1/output.log:later"
+            ]
+        );
+    }
 }

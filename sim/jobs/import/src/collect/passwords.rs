@@ -5,7 +5,8 @@ use std::sync::LazyLock;
 use percent_encoding::percent_decode_str;
 use rebound_sim::scenario::escape;
 use rebound_sim::text::{
-    SECRET_NAME_ENDINGS, SecretMatcher, SecretReach, names_password, possible_url_passwords,
+    SECRET_NAME_ENDINGS, SecretMatcher, SecretReach, is_password_setting, names_password,
+    possible_url_passwords,
 };
 use regex_lite::Regex;
 
@@ -54,7 +55,9 @@ impl PasswordMask {
         let [option, embedded @ ..] = &*PATTERNS;
         for pair in words.windows(2) {
             let is_option = option.is_match(&pair[0]) && !is_listed(&pair[0], "--no-* --askpass");
-            if is_option || (pair[0].starts_with('-') && names_password(&pair[0])) {
+            // A setting may lack the `=` before its value.
+            let is_setting = is_password_setting(&pair[0]) && !pair[1].starts_with('-');
+            if is_option || is_setting || (pair[0].starts_with('-') && names_password(&pair[0])) {
                 self.add(&pair[1]);
             }
         }

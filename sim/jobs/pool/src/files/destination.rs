@@ -61,7 +61,7 @@ pub(super) fn write_to_descriptor(descriptor: RawFd, contents: &[u8]) -> io::Res
 }
 
 /// Resolves symbolic links, so that a write replaces or creates the target and keeps the link.
-pub(super) fn resolve_links(path: &Path) -> PathBuf {
+pub fn resolve_links(path: &Path) -> PathBuf {
     fs::canonicalize(path).unwrap_or_else(|_| link_chain(path).last().unwrap_or_default())
 }
 

@@ -16,8 +16,8 @@ use rebound_stored::decode;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub use destination::is_written_in_place;
-use destination::{Destination, resolve_links, write_to_descriptor};
+use destination::{Destination, write_to_descriptor};
+pub use destination::{is_written_in_place, resolve_links};
 pub(crate) use limits::BoundedReader;
 pub use locks::{FileLock, lock_as_only_writer, lock_for_update};
 

@@ -1,6 +1,7 @@
 //! The folder of `--keep-files`. A run fills a temporary folder beside it, which replaces the files
-//! of an earlier run only once it is complete.
+//! of an earlier run only once it is complete. Files that the user has added there stay.
 
+use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder, File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -97,6 +98,8 @@ impl KeptFiles {
 
     fn replace(&self) -> io::Result<()> {
         self.create_unfinished()?;
+        let written = files_below(&self.unfinished)?;
+        self.carry_over_added_files(&written)?;
 
         // A folder cannot be renamed over one that has files.
         let replaced = self.directory.with_added_extension("replaced");
@@ -108,7 +111,36 @@ impl KeptFiles {
             let _ = fs::rename(&replaced, &self.directory);
             return Err(error);
         }
-        remove_if_present(&replaced)
+        remove_if_present(&replaced)?;
+
+        let names = written.iter().map(|path| path.to_string_lossy());
+        let names: Vec<_> = names.collect();
+        fs::write(self.list_file(), serde_json::to_vec(&names)?)
+    }
+
+    /// Links the files that no run has written into the temporary folder.
+    fn carry_over_added_files(&self, written: &BTreeSet<PathBuf>) -> io::Result<()> {
+        if !self.directory.exists() {
+            return Ok(());
+        }
+
+        // Without a list, any file may be the user's.
+        let list = fs::read(self.list_file()).unwrap_or_default();
+        let earlier: BTreeSet<PathBuf> = serde_json::from_slice(&list).unwrap_or_default();
+        for path in files_below(&self.directory)?.difference(written) {
+            if !earlier.contains(path) {
+                let link = self.unfinished.join(path);
+                fs::create_dir_all(link.with_file_name(""))?;
+                fs::hard_link(self.directory.join(path), link)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the hidden file beside the folder, which lists what the latest run has written.
+    fn list_file(&self) -> PathBuf {
+        let name = self.directory.file_name().unwrap_or_default().display();
+        self.directory.with_file_name(format!(".{name}.list"))
     }
 
     /// Creates the temporary folder. It is private, because masking cannot find every secret.
@@ -145,6 +177,24 @@ fn concerns_one_file(error: &io::Error) -> bool {
             | ErrorKind::NotFound
             | ErrorKind::PermissionDenied
     )
+}
+
+/// Returns the relative path of everything below `root` but folders. It follows no link.
+fn files_below(root: &Path) -> io::Result<BTreeSet<PathBuf>> {
+    let mut files = BTreeSet::new();
+    let mut folders = vec![PathBuf::new()];
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(root.join(&folder))? {
+            let entry = entry?;
+            let path = folder.join(entry.file_name());
+            if entry.file_type()?.is_dir() {
+                folders.push(path);
+            } else {
+                files.insert(path);
+            }
+        }
+    }
+    Ok(files)
 }
 
 fn remove_if_present(folder: &Path) -> io::Result<()> {

@@ -12,6 +12,9 @@ use super::placeholders::{is_placeholder, variable_in};
 /// A word of only letters is taken for a password from this length.
 const MIN_UNUSUAL_LETTERS: usize = 12;
 
+/// A number is taken for a password from this length, which a count or a version rarely has.
+const MIN_UNUSUAL_DIGITS: usize = 4;
+
 /// A text has one of these or of the [`SECRET_NAME_ENDINGS`] if it has a credential.
 const OTHER_SIGNS: [&str; 5] = ["://", "@", "-a", "key", "setuser"];
 
@@ -105,8 +108,10 @@ pub(super) fn after_login(text: &str) -> Vec<&str> {
 /// Returns whether `word` could be a word of a sentence, or has no letter or digit.
 pub(super) fn is_common_word(word: &str) -> bool {
     let letters = letters_of(word);
-    let is_of_word = |char: char| char.is_alphabetic() || "-_".contains(char);
-    letters.chars().count() < MIN_UNUSUAL_LETTERS && letters.chars().all(is_of_word)
+    let is_of_word = |char: char| char.is_alphabetic() || "-_'’".contains(char);
+    let is_word = letters.chars().count() < MIN_UNUSUAL_LETTERS && letters.chars().all(is_of_word);
+    let is_small_number = letters.len() < MIN_UNUSUAL_DIGITS && letters.parse::<f64>().is_ok();
+    is_word || is_small_number
 }
 
 /// Returns the place in `text` of `part`, which is a slice of it.

@@ -67,7 +67,7 @@ pub(super) struct RemovedSecrets {
     shared: BTreeSet<String>,
     /// The words that are masked only in descriptions and errors.
     guesses: BTreeSet<String>,
-    /// The common words in the place of a password, which are masked only in errors.
+    /// The common words and the keys in the place of a password, which are masked only in errors.
     common_words: BTreeSet<String>,
 }
 
@@ -81,6 +81,11 @@ impl RemovedSecrets {
     /// reads.
     pub(super) fn take_from(document: &mut Value) -> RemovedSecrets {
         let mut secrets = RemovedSecrets::default();
+        secrets.visit(
+            document,
+            TextRole::Prose,
+            &RemovedSecrets::reserve_placeholders,
+        );
         secrets.replace_in_settings(document);
         secrets.find_shared(document);
 
@@ -110,13 +115,14 @@ impl RemovedSecrets {
         move |text| mask(&matcher, text)
     }
 
+    /// Keeps other passwords from getting the name of a placeholder in `text`.
+    fn reserve_placeholders(&mut self, text: &str, _: TextRole<'_>) -> Option<String> {
+        let words = text.split(|char: char| !char.is_alphanumeric() && char != '-');
+        words.for_each(|word| self.placeholders.reserve(word));
+        None
+    }
+
     fn replace_in_settings(&mut self, document: &mut Value) {
-        self.has_changed = settings::replace_passwords(document, &mut |password| {
-            if let WrittenPassword::Plain(text) = password {
-                self.placeholders.reserve(text);
-            }
-            None
-        });
         self.has_changed |= settings::replace_passwords(document, &mut |password| {
             let (WrittenPassword::Plain(text) | WrittenPassword::Sha256(text)) = password;
             if !is_placeholder(text) {
@@ -181,12 +187,19 @@ impl RemovedSecrets {
         role: TextRole<'_>,
         replace: &TextReplacer<'_>,
     ) {
+        // In YAML's braces, a comma makes the rest of an unquoted password a key without a value.
+        if fields.keys().any(|key| is_password_field(key)) {
+            let fragments = fields.iter().filter(|(_, value)| value.is_null());
+            self.common_words
+                .extend(fragments.map(|(key, _)| key.clone()));
+        }
+
         let mut renamed = Vec::new();
         for (key, value) in fields.iter_mut() {
             if let Some(new) = replace(self, key, TextRole::Other).filter(|new| new != key) {
                 renamed.push((key.clone(), new));
             }
-            if key == "password" || is_password_setting(key) {
+            if is_password_field(key) {
                 continue;
             }
 
@@ -315,6 +328,10 @@ impl RemovedSecrets {
 
 /// Returns the replacement of a text, if it may have one.
 type TextReplacer<'a> = dyn Fn(&mut RemovedSecrets, &str, TextRole<'_>) -> Option<String> + 'a;
+
+fn is_password_field(key: &str) -> bool {
+    key == "password" || is_password_setting(key)
+}
 
 /// Returns the node of a `send` action. Only nodes have a password that a step can refer to.
 fn receiver_of(key: &str, action: &Value) -> Option<String> {

@@ -1,10 +1,13 @@
 //! The passwords in the settings of `server_config`.
 
-use rebound_server::text::is_password_setting;
+use rebound_server::text::{is_password_setting, nearest};
 use serde_json::Value;
 
 use super::placeholders::{WrittenPassword, variable_in};
 use crate::scenario::config_line::{join_config_words, split_config_line};
+
+/// No other setting of a server has a name that is a typo away from one of these.
+const COMMON_PASSWORD_SETTINGS: [&str; 3] = ["masterauth", "primaryauth", "requirepass"];
 
 /// Returns the text that replaces a password, or `None` to keep it.
 type PasswordReplacer<'a> = dyn FnMut(WrittenPassword<'_>) -> Option<String> + 'a;
@@ -27,13 +30,19 @@ pub(super) fn replace_passwords(value: &mut Value, replace: &mut PasswordReplace
     has_changed
 }
 
+/// Returns whether `name` is a setting for a password, even a mistyped one, whose line a real server
+/// quotes in its refusal.
+fn resembles_password_setting(name: &str) -> bool {
+    is_password_setting(name) || nearest(name, &COMMON_PASSWORD_SETTINGS).is_some()
+}
+
 /// Replaces the passwords in the value of the setting `name`, which is one line or a list of lines.
 /// Returns whether the value has changed.
 fn replace_in_setting(name: &str, value: &mut Value, replace: &mut PasswordReplacer<'_>) -> bool {
     // The words before the first password name a user or a service.
     let leading_words = match name {
         "user" | "sentinel auth-pass" => 1,
-        _ if is_password_setting(name.trim_start_matches("sentinel ")) => 0,
+        _ if resembles_password_setting(name.trim_start_matches("sentinel ")) => 0,
         _ => return false,
     };
 

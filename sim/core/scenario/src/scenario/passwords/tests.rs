@@ -107,3 +107,41 @@ fn an_error_quotes_no_password_of_another_field() {
         "{error}"
     );
 }
+
+#[test]
+fn a_written_placeholder_is_not_given_to_another_password() {
+    let mut document = sending(json!(["AUTH password-1", "AUTH hunter"]));
+    document["server_config"] = json!({"requirepass": "hunter"});
+
+    let expected = json!(["AUTH password-1", "AUTH password-2"]);
+    assert_eq!(sent(&masked(document)), &expected);
+}
+
+#[test]
+fn a_mistyped_setting_loses_its_password() {
+    let settings = json!({"requirepas": "hunter", "masteruser": "replica"});
+
+    let expected = json!({"requirepas": "password-1", "masteruser": "replica"});
+    assert_eq!(
+        masked(json!({"server_config": settings}))["server_config"],
+        expected
+    );
+}
+
+#[test]
+fn an_error_lacks_the_part_of_a_password_after_a_comma() {
+    let text = "name: s\nnodes: [{name: a}]\nconfig: {requirepass: ab,Zq9aaaa1}\n";
+
+    let error = parse(text, "s.yaml").unwrap_err().to_string();
+    assert!(
+        error.contains("config") && !error.contains("Zq9"),
+        "{error}"
+    );
+}
+
+#[test]
+fn counts_versions_and_contractions_stay_in_a_description() {
+    let text = "AUTH (since 6.0) is sent. After AUTH 3 clients retry, if requirepass isn't set.";
+
+    assert_eq!(masked(json!({"description": text}))["description"], text);
+}
