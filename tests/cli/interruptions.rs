@@ -60,7 +60,7 @@ network: {latency: 1ms}
 clients: [{name: web, count: 50, library: valkey-go-redirect}]
 timeline:
   - {at: 1s, do: {command: {node: old, run: [FAILOVER TIMEOUT 10000]}}}
-  - {when: {node: old, failover_state: failover-in-progress}, do: {clog: {from: old, to: new, lasts: 100ms}}}
+  - {when: {node: old, failover_state: failover-in-progress}, do: {clog: {from: old, to: new, lasts: 2s}}}
 phases: {load_until: 60s}
 expect: [{findings: [bounce], verdict: flagged}]
 ";
@@ -82,7 +82,7 @@ fn every_command_with_many_runs_prints_its_results_so_far() {
     let lab = lab();
     lab.write("f.yaml", BOUNCING);
     let cases = [
-        ("bisect f.yaml --seeds 6..100000", 1, "bounce"),
+        ("bisect f.yaml", 1, "bounce"),
         (
             "check f.yaml --seeds-per-scenario 1000000",
             3,

@@ -76,7 +76,9 @@ pub(super) fn in_text(text: &str) -> Vec<&str> {
     let is_of_sentence = |password: &str| {
         let mut pairs = words.windows(2);
         let follows_plain_word = pairs.any(|pair| {
-            !PASSWORD_OPTIONS.contains(&pair[0]) && letters_of(pair[1]) == letters_of(password)
+            // A quote ends a password, and also the first part of a word such as "isn't".
+            let start = letters_of(pair[1]).split('\'').next();
+            !PASSWORD_OPTIONS.contains(&pair[0]) && start == Some(letters_of(password))
         });
         follows_plain_word && is_common_word(password)
     };

@@ -123,6 +123,12 @@ impl RemovedSecrets {
     }
 
     fn replace_in_settings(&mut self, document: &mut Value) {
+        self.has_changed = settings::replace_passwords(document, &mut |password| {
+            if let WrittenPassword::Plain(text) = password {
+                self.placeholders.reserve(text);
+            }
+            None
+        });
         self.has_changed |= settings::replace_passwords(document, &mut |password| {
             let (WrittenPassword::Plain(text) | WrittenPassword::Sha256(text)) = password;
             if !is_placeholder(text) {
