@@ -1,4 +1,4 @@
-//! The work of searches, counted in runs and seeds. `benches/commands.py` measures their time.
+//! The work of searches, counted in runs and seeds. `tools/benches/commands.py` measures their time.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
 //! The parts of the machine that a JVM needs. Common tools make the same calls, so that these tests
-//! need no Java. `java/tests` repeats them with a JVM.
+//! need no Java. `integrations/java/tests` repeats them with a JVM.
 
 use crate::program::Lab;
 

@@ -13,7 +13,7 @@ pub(super) fn lab() -> Lab {
     lab.write("asks.py", include_str!("asks.py"));
     lab.write(
         "rebound_valkey.py",
-        include_str!("../../../python/rebound_valkey/__init__.py"),
+        include_str!("../../../integrations/python/rebound_valkey/__init__.py"),
     );
     lab
 }

@@ -41,7 +41,7 @@ install_from_checkout() {
     local packages
     packages=$(python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')
     cp "$build" "$scratch/venv/bin/rebound"
-    cp -r "$root/python/rebound_valkey" "$packages"
+    cp -r "$root/integrations/python/rebound_valkey" "$packages"
     python -m compileall -q "$packages/rebound_valkey"
 
     local metadata=$packages/rebound_valkey-0.dist-info
@@ -58,13 +58,13 @@ test_pytest() {
     [ "$(grep -c '^1 passed' ../output)" -eq 2 ]
     [ "$(grep ', trace ' ../output | sort -u | wc -l)" -eq 1 ]
 
-    local tests=("$root/python/tests")
+    local tests=("$root/integrations/python/tests")
     if $is_smoke; then
         tests=(
-            "$root/python/tests/test_marker.py::test_ordinary_tests_keep_their_services_and_fixtures"
-            "$root/python/tests/test_marker.py::test_a_failure_shows_its_diagnosis_and_commands_that_work"
-            "$root/python/tests/test_marker.py::test_a_test_that_proves_nothing_does_not_pass"
-            "$root/python/tests/test_whole_session.py::test_a_limit_fails_its_test"
+            "$root/integrations/python/tests/test_marker.py::test_ordinary_tests_keep_their_services_and_fixtures"
+            "$root/integrations/python/tests/test_marker.py::test_a_failure_shows_its_diagnosis_and_commands_that_work"
+            "$root/integrations/python/tests/test_marker.py::test_a_test_that_proves_nothing_does_not_pass"
+            "$root/integrations/python/tests/test_whole_session.py::test_a_limit_fails_its_test"
         )
     fi
     run_pytest -p pytester "${tests[@]}"
@@ -82,12 +82,12 @@ test_node_and_cargo() {
     fi
 }
 
-# Builds the engine from a copy, because .ci/lint may be compiling in java/target.
+# Builds the engine from a copy, because .ci/lint may be compiling in integrations/java/target.
 build_jar() {
-    mkdir "$scratch/java"
-    cp -r "$root"/java/{pom.xml,src} "$scratch/java"
+    mkdir -p "$scratch/integrations/java"
+    cp -r "$root"/integrations/java/{pom.xml,src} "$scratch/integrations/java"
     cp "$root"/LICENSE-* "$scratch"
-    mvn --batch-mode --quiet --file "$scratch/java/pom.xml" package
+    mvn --batch-mode --quiet --file "$scratch/integrations/java/pom.xml" package
 }
 
 has_gradle() {
@@ -109,16 +109,16 @@ test_junit() {
     local jars=("$build"/rebound-junit-*.jar)
     if [ ! -d "$build" ]; then
         build_jar
-        jars=("$scratch"/java/target/rebound-junit-*.jar)
+        jars=("$scratch"/integrations/java/target/rebound-junit-*.jar)
     fi
     mvn --batch-mode --quiet org.apache.maven.plugins:maven-install-plugin:3.1.4:install-file \
         "-Dfile=${jars[0]}"
 
-    local tests=("$root/java/tests")
+    local tests=("$root/integrations/java/tests")
     if $is_smoke; then
         tests=(
-            "$root/java/tests/test_attach.py"
-            "$root/java/tests/test_builds.py::test_maven_reports_each_test_with_its_line_and_coverage"
+            "$root/integrations/java/tests/test_attach.py"
+            "$root/integrations/java/tests/test_builds.py::test_maven_reports_each_test_with_its_line_and_coverage"
         )
     elif ! has_gradle; then
         tests+=(-k "not gradle")

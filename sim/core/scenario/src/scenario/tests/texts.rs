@@ -1,4 +1,4 @@
-//! Tests of texts and files that are not scenarios. `fuzz/` covers many more.
+//! Tests of texts and files that are not scenarios. `tools/fuzz/` covers many more.
 
 use serde_json::json;
 
