@@ -40,7 +40,7 @@ fn entries(lab: &Lab, line: &str) -> Vec<String> {
 
     let lines = ended.stderr.lines();
     lines
-        .filter_map(|line| line.strip_prefix("  operators/symptoms.md#"))
+        .filter_map(|line| line.strip_prefix("  docs/operators/symptoms.md#"))
         .map(str::to_owned)
         .collect()
 }

@@ -463,7 +463,7 @@ fn a_gap_within_a_line_excuses_only_its_own_text() {
 #[ignore = "large: runs the scenario of every symptom"]
 fn each_symptom_is_reproduced() {
     let mut reader = Reader::new(Lab::empty(), None);
-    for block in CodeBlock::runnable(&read("operators/symptoms.md")) {
+    for block in CodeBlock::runnable(&read("docs/operators/symptoms.md")) {
         assert_eq!(reader.run_block(&block), block.body);
     }
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Reports each error of the scorecard's failovers for which operators/symptoms.md has no entry.
+"""Reports each error of the scorecard's failovers for which docs/operators/symptoms.md has no entry.
 
 It gives each distinct message of the cached runs to `rebound drill` as a log, so run the scorecard
 first. Exits with 1 if a message leads to no entry, or if the runs have no error at all.
@@ -39,7 +39,7 @@ def find_entries(rebound: Path, message: str) -> list[str]:
         ended = subprocess.run(
             [rebound, "drill", log.name], capture_output=True, text=True, check=False
         )
-    return re.findall(r"^ *operators/symptoms\.md#(\S+)$", ended.stderr, re.MULTILINE)
+    return re.findall(r"^ *docs/operators/symptoms\.md#(\S+)$", ended.stderr, re.MULTILINE)
 
 
 def main() -> int:

@@ -3,7 +3,7 @@
 
     tests/system/manual_advice.py
 
-Only operators/procedures.md may tell the reader to change a running server. Each of its procedures
+Only docs/operators/procedures.md may tell the reader to change a running server. Each of its procedures
 needs a case, and each known hazard needs a row in DEVELOPMENT.md.
 """
 
@@ -85,7 +85,7 @@ def find_dead_ends() -> Iterator[str]:
 
 
 def main() -> int:
-    pages = [ROOT / "README.md", *ROOT.glob("docs/*.md"), *ROOT.glob("operators/*.md")]
+    pages = [ROOT / "README.md", *ROOT.glob("docs/*.md"), *ROOT.glob("docs/operators/*.md")]
     pages.remove(PAGE)
     complaints = [complaint for page in pages for complaint in find_advice(page)]
     complaints += find_untested()

@@ -1,4 +1,4 @@
-"""The states in which each procedure of operators/procedures.md is followed.
+"""The states in which each procedure of docs/operators/procedures.md is followed.
 
 A case sets up a state, and says whether the reader must get through the procedure or be stopped.
 After a stop, it does what the page says next. `Deployment.verify` then judges every case.

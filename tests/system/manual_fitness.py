@@ -1,4 +1,4 @@
-"""The rules of operators/procedures.md that make a server unfit to be the primary."""
+"""The rules of docs/operators/procedures.md that make a server unfit to be the primary."""
 
 import re
 from typing import Literal, NamedTuple

@@ -1,11 +1,11 @@
-"""The tables of operators/procedures.md."""
+"""The tables of docs/operators/procedures.md."""
 
 import re
 from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGE = ROOT / "operators/procedures.md"
+PAGE = ROOT / "docs/operators/procedures.md"
 
 
 class Step(NamedTuple):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows each procedure of operators/procedures.md as printed, on plain servers in real time.
+"""Follows each procedure of docs/operators/procedures.md as printed, on plain servers in real time.
 
     tests/system/manual_procedures.py SERVER [--sentinel SERVER] [--tools FOLDER] [--only REGEX]
 

@@ -1,4 +1,4 @@
-"""A reader who follows the tables of operators/procedures.md literally, with valkey-cli.
+"""A reader who follows the tables of docs/operators/procedures.md literally, with valkey-cli.
 
 A phrase that this module does not know is an error, so no step of the page can be skipped.
 """

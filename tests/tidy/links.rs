@@ -6,7 +6,7 @@ use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Source, manual, read, sources};
 
 const INDEX: &str = "docs/README.md";
-const FOLDERS: [&str; 3] = ["docs/", "operators/", "reports/"];
+const FOLDERS: [&str; 2] = ["docs/", "reports/"];
 
 #[test]
 fn the_links_in_messages_and_comments_work() {

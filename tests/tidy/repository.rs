@@ -78,7 +78,7 @@ pub fn sources(extension: &str) -> Vec<Source> {
 /// Returns the README, the manual and the guide for operators.
 pub fn manual() -> Vec<Source> {
     let mut pages = sources("md");
-    let places = ["README.md", "docs/", "operators/"];
+    let places = ["README.md", "docs/"];
     pages.retain(|page| places.iter().any(|place| page.path.starts_with(place)));
     pages
 }

@@ -30,7 +30,7 @@ pub struct DeploymentArguments {
     /// file, an ElastiCache parameter group, and the output of CLUSTER NODES, INFO, CONFIG GET *, CLIENT
     /// LIST or SENTINEL MASTERS; - is standard input
     ///
-    /// A log is not simulated. Rebound names the entries of operators/symptoms.md that explain its messages.
+    /// A log is not simulated. Rebound names the entries of docs/operators/symptoms.md that explain its messages.
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
     /// Ask the running deployment through this command, such as 'valkey-cli -h HOST --tls'

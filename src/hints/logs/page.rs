@@ -2,8 +2,8 @@
 
 use crate::render::text::format::wrap;
 
-const PAGE: &str = include_str!("../../../operators/symptoms.md");
-pub(super) const PAGE_PATH: &str = "operators/symptoms.md";
+const PAGE: &str = include_str!("../../../docs/operators/symptoms.md");
+pub(super) const PAGE_PATH: &str = "docs/operators/symptoms.md";
 
 const OTHER_WORDINGS: &str = "Other wordings: ";
 
@@ -89,15 +89,22 @@ fn without_links(markdown: &str) -> String {
     let mut pieces = markdown.split("](");
     let mut text = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
-        let base = match piece {
-            _ if piece.starts_with("https:") || piece.starts_with("../") => "",
-            _ if piece.starts_with('#') => PAGE_PATH,
-            _ => "operators/",
+        // The targets are relative to the page, and the text is read from the repository's root.
+        let (base, target) = if let Some(target) = piece.strip_prefix("../../") {
+            ("", target)
+        } else if let Some(target) = piece.strip_prefix("../") {
+            ("docs/", target)
+        } else if piece.starts_with("https:") {
+            ("", piece)
+        } else if piece.starts_with('#') {
+            (PAGE_PATH, piece)
+        } else {
+            ("docs/operators/", piece)
         };
         if let Some(bracket) = text.rfind('[') {
             text.remove(bracket);
         }
-        text += &format!(" ({base}{}", piece.trim_start_matches("../"));
+        text += &format!(" ({base}{target}");
     }
     text
 }
@@ -125,8 +132,10 @@ mod tests {
     #[test]
     fn a_link_keeps_its_target() {
         assert_eq!(
-            without_links("See [`A`](#tilt), [b](README.md), [c](../docs/) or [d](https://d.org)."),
-            "See `A` (operators/symptoms.md#tilt), b (operators/README.md), c (docs/) or d (https://d.org)."
+            without_links(
+                "See [`A`](#tilt), [b](README.md), [c](../), [e](../../reports/) or [d](https://d.org)."
+            ),
+            "See `A` (docs/operators/symptoms.md#tilt), b (docs/operators/README.md), c (docs/), e (reports/) or d (https://d.org)."
         );
     }
 }

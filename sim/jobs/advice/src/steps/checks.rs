@@ -1,6 +1,6 @@
 //! The checks of a whole deployment, before a step that can lose data and at the end of a runbook.
 //!
-//! `operators/procedures.md` prints these steps too, and a test keeps its tables equal to them.
+//! `docs/operators/procedures.md` prints these steps too, and a test keeps its tables equal to them.
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
@@ -43,8 +43,9 @@ impl<'a> DeploymentCheck<'a> {
     pub(crate) fn add_links(self, runbook: &mut Runbook) {
         if self.replicas > 0 {
             runbook.add_step(EachReplica, [await_replication()]);
-            runbook
-                .at_stop("Start it, or follow \"Reconnect a replica\" in operators/procedures.md.");
+            runbook.at_stop(
+                "Start it, or follow \"Reconnect a replica\" in docs/operators/procedures.md.",
+            );
         }
     }
 
@@ -70,7 +71,7 @@ impl<'a> DeploymentCheck<'a> {
         ];
         runbook.add_step(Primary, [await_reply("INFO replication", &shows)]);
         runbook.at_stop(
-            "See \"Stalled failovers\" in operators/procedures.md, or reconnect the missing replica.",
+            "See \"Stalled failovers\" in docs/operators/procedures.md, or reconnect the missing replica.",
         );
 
         // A link can be up and apply nothing.
@@ -92,7 +93,7 @@ impl<'a> DeploymentCheck<'a> {
 
         runbook.add_step(EachSentinel, [self.await_view()]);
         runbook.at_stop(
-            "If it counts too many, follow \"Forget replaced Sentinels\" in operators/procedures.md. \
+            "If it counts too many, follow \"Forget replaced Sentinels\" in docs/operators/procedures.md. \
              Otherwise read its log.",
         );
 

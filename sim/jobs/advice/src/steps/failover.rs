@@ -1,6 +1,6 @@
 //! The steps of a planned failover.
 //!
-//! `operators/procedures.md` prints these steps too, and a test keeps its tables equal to them.
+//! `docs/operators/procedures.md` prints these steps too, and a test keeps its tables equal to them.
 
 use itertools::Itertools;
 use rebound_sim::scenario::Plan;
@@ -204,7 +204,7 @@ fn coordinate(service: &str, runbook: &mut Runbook) {
     runbook.add_step(OldPrimary, [follows, RunbookAction::AwaitCatchUp]);
     runbook.at_stop(
         "If its link is up, run `CLIENT UNPAUSE` on it. Otherwise follow \"Reconnect a replica\" in \
-         operators/procedures.md.",
+         docs/operators/procedures.md.",
     );
 }
 
@@ -248,5 +248,5 @@ fn fail_over_in_cluster(runbook: &mut Runbook) {
     runbook.at_stop("It has timed out. Begin again after a minute.");
 
     runbook.add_step(OldPrimary, [await_replication()]);
-    runbook.at_stop("Follow \"Reconnect a replica\" in operators/procedures.md.");
+    runbook.at_stop("Follow \"Reconnect a replica\" in docs/operators/procedures.md.");
 }

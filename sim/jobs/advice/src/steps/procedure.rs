@@ -2,7 +2,7 @@
 
 /// The reference to the steps that replace servers without volumes, by a backup and its restoration.
 pub const MOVE_TO_VOLUMES: &str =
-    "To keep the data, follow \"Move the data to volumes\" in operators/procedures.md.";
+    "To keep the data, follow \"Move the data to volumes\" in docs/operators/procedures.md.";
 
 /// The pause must last until the old primary is stopped, disconnected or a replica.
 pub(crate) const PAUSE: &str = "CLIENT PAUSE 25000 WRITE";

@@ -35,7 +35,7 @@ const ABORT_PRICE: &str =
     "The failover is abandoned if the replica has not caught up in that time, so check its result.";
 const HAND_OVER_PRICE: &str = "Writes pause until the replica has caught up.";
 const NEEDS_FIT_REPLICA: Option<&str> = Some(
-    "You first follow \"Prepare a planned failover\" in operators/procedures.md. A failover to a replica \
+    "You first follow \"Prepare a planned failover\" in docs/operators/procedures.md. A failover to a replica \
      that is empty or unfit can erase the data.",
 );
 
@@ -425,7 +425,7 @@ pub(super) const ROWS: &[Remedy] = &[
         sentence: Built(|plan| role_steps::abort_failovers(plan).instructions()),
         price: "If the target is running after all, it can become a second primary.",
         caution: Some(
-            "You follow \"Stalled failovers\" in operators/procedures.md. If the target is a primary \
+            "You follow \"Stalled failovers\" in docs/operators/procedures.md. If the target is a primary \
              already, an abort loses its writes.",
         ),
         ..ROW

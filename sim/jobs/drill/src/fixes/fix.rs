@@ -181,7 +181,7 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
         SharedHost => "spread the processes over three hosts, in different zones",
         Restart { source, .. } if *source == RestartSource::NoVolume => {
             "give each server a persistent volume, and keep an AOF on it. That restarts the server \
-             empty, so follow \"Move the data to volumes\" in operators/procedures.md"
+             empty, so follow \"Move the data to volumes\" in docs/operators/procedures.md"
         }
         Restart { .. }
         | StalePrimary

@@ -115,7 +115,7 @@ fn obstacle(
     Some(format!(
         "Rebound has no steps that deploy the edits to {}, because {reason}. Restarts together can \
          erase the data or end all writes. Deploy the edits only once you can replace one process at \
-         a time, and move the primary's role as operators/procedures.md describes.",
+         a time, and move the primary's role as docs/operators/procedures.md describes.",
         workload.title()
     ))
 }

@@ -1,4 +1,4 @@
-//! The failovers of `operators/procedures.md` have the steps that runbooks print.
+//! The failovers of `docs/operators/procedures.md` have the steps that runbooks print.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +30,8 @@ struct ProcedureRow {
 
 /// Returns the lines below a heading, up to the next one.
 fn section(title: &str) -> Vec<String> {
-    let page = std::fs::read_to_string(format!("{REPOSITORY}/operators/procedures.md")).unwrap();
+    let page =
+        std::fs::read_to_string(format!("{REPOSITORY}/docs/operators/procedures.md")).unwrap();
     let (_, rest) = page.split_once(&format!("### {title}\n")).expect(title);
     let lines = rest.lines().take_while(|line| !line.starts_with('#'));
     lines.map(str::to_owned).collect()
@@ -49,7 +50,7 @@ fn as_printed(text: &str, mode: FailoverMode) -> String {
     let mut text = text.to_owned();
     while let Some([before, label, target, rest]) = split_link(&text) {
         text = if target.starts_with('#') {
-            format!("{before}\"{label}\" in operators/procedures.md{rest}")
+            format!("{before}\"{label}\" in docs/operators/procedures.md{rest}")
         } else {
             format!("{before}{label}{rest}")
         };

@@ -1,7 +1,7 @@
 //! The settings of Valkey, and the rules by which one makes a server unfit to succeed its primary.
 //!
 //! Replication copies no setting, so a failover replaces all of them at once. `settings.txt` has a
-//! verdict for each. The drills, the runbooks and `operators/procedures.md` compare servers by that table.
+//! verdict for each. The drills, the runbooks and `docs/operators/procedures.md` compare servers by that table.
 
 mod table;
 
