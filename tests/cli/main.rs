@@ -1,6 +1,8 @@
 //! End-to-end tests of the `rebound` binary.
 
 mod action;
+#[path = "../releases/mod.rs"]
+mod archives;
 mod benchmark;
 mod bounced_clients;
 mod causes;

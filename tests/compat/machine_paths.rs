@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::release::fixtures;
+use crate::archives;
 
 /// The beginnings of the absolute paths that say nothing about a machine.
 const PORTABLE_PATHS: [&str; 6] = [
@@ -130,9 +130,13 @@ fn files_below(directory: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn no_fixture_holds_a_path_of_its_machine() {
-    assert!(!files_below(&fixtures()).is_empty());
-    let found = find_in(&fixtures());
-    assert!(found.is_empty(), "{}", found.join("\n"));
+    for release in archives::names() {
+        let directory = archives::unpack(&release);
+        assert!(!files_below(directory.path()).is_empty());
+
+        let found = find_in(directory.path());
+        assert!(found.is_empty(), "{release}: {}", found.join("\n"));
+    }
 }
 
 #[test]

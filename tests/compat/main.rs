@@ -4,6 +4,8 @@
 //! snapshot of its command line: `action.yml`, and `offered.json`, which lists its commands, flags
 //! and names, and the shapes of its outputs.
 
+#[path = "../releases/mod.rs"]
+mod archives;
 mod checkpoints;
 mod encodings;
 mod interface;

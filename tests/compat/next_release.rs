@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::interface::Offered;
 use crate::machine_paths;
-use crate::release::{Release, copy_tree, fixtures};
+use crate::release::{Release, copy_tree};
 
 /// The release whose inputs every later release uses too.
 const TEMPLATE: &str = "b33b1f9";
@@ -116,7 +116,7 @@ test --mode standalone --failover planned,crash --version 9.1 -j 1 --max-time 0 
 test --on-request --mode sentinel --version 9.1 --format json -- python3 asks.py
 versions --format json";
 
-/// Keeps the fixtures only if `REBOUND_RELEASE` names the release.
+/// Keeps the fixtures only if `REBOUND_FIXTURES` names a folder for them.
 #[test]
 #[ignore = "needs a real server: run .ci/record-release"]
 fn the_current_binary_writes_all_fixtures() {
@@ -141,8 +141,8 @@ fn the_current_binary_writes_all_fixtures() {
     for (line, shape) in offered["outputs"].as_object().expect("an object") {
         assert_ne!(shape["paths"], json!({}), "`{line}` printed nothing");
     }
-    if let Some(name) = std::env::var_os("REBOUND_RELEASE") {
-        copy_tree(&release.path(""), &fixtures().join(name));
+    if let Some(folder) = std::env::var_os("REBOUND_FIXTURES") {
+        copy_tree(&release.path(""), folder.as_ref());
     }
 }
 

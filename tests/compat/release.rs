@@ -9,6 +9,7 @@ use assert_cmd::Command;
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::archives;
 use crate::sampling::each_in_ci;
 
 /// The scenario of most fixtures. It has a bounce under its own behaviour.
@@ -40,20 +41,15 @@ impl Release {
 
     /// Like [`Release::all`], for the releases that wrote `file`.
     pub fn with(file: &str) -> Vec<Release> {
-        let entries = fs::read_dir(fixtures()).expect("the fixtures");
-        let mut names: Vec<String> = entries
-            .map(|entry| entry.expect("an entry").file_name().display().to_string())
-            .collect();
-        assert!(names.len() >= 3, "fixtures are missing");
+        let names = archives::names();
+        let mut releases: Vec<Release> = names.iter().map(|name| Release::named(name)).collect();
+        releases.retain(|release| release.path(file).exists());
+        assert!(!releases.is_empty(), "no release has {file}");
 
-        names.retain(|name| fixtures().join(name).join(file).exists());
-        assert!(!names.is_empty(), "no release has {file}");
-        names.sort_by_cached_key(|name| Reverse(model_of(name)));
-
-        let to_oldest = (names.len() - 1).max(1);
-        each_in_ci(to_oldest, names)
-            .map(|name| Release::named(&name))
-            .collect()
+        let model_number = |release: &Release| release.model().parse::<u32>().expect("a number");
+        releases.sort_by_cached_key(|release| Reverse(model_number(release)));
+        let to_oldest = (releases.len() - 1).max(1);
+        each_in_ci(to_oldest, releases).collect()
     }
 
     /// Copies the fixtures of the newest release, which alone has a snapshot of its command line.
@@ -65,11 +61,9 @@ impl Release {
 
     /// Copies the fixtures of one release.
     pub fn named(name: &str) -> Release {
-        let directory = tempfile::tempdir().expect("a temporary directory");
-        copy_tree(&fixtures().join(name), directory.path());
         Release {
             name: name.to_owned(),
-            directory,
+            directory: archives::unpack(name),
         }
     }
 
@@ -144,19 +138,6 @@ impl Release {
         let outcome = self.expect(&format!("{line} --format json"), &[code]);
         serde_json::from_str(&outcome.stdout).expect("one JSON value")
     }
-}
-
-/// Returns the directory that has a subdirectory for each release.
-pub fn fixtures() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/releases")
-}
-
-/// Returns the model version of a release, by which the releases are ordered.
-fn model_of(release: &str) -> u32 {
-    let text = fs::read(fixtures().join(release).join("run.json")).expect("a result");
-    let run: Value = serde_json::from_slice(&text).expect("JSON");
-    let version = run["model"].as_str().expect("a version");
-    version.parse().expect("a number")
 }
 
 /// Copies a directory with all that is in it.

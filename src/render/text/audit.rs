@@ -391,8 +391,13 @@ mod tests {
     #[test]
     fn the_headline_names_an_unconfirmed_guarantee_unless_another_is_confirmed() {
         // The published package lacks this file, and its tests must still compile.
-        let stored = &std::fs::read_to_string("tests/compat/releases/69a27bf/audit.json").unwrap();
-        let mut report: AuditReport = serde_json::from_str(stored).unwrap();
+        let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases/69a27bf.tar.gz");
+        let mut tar = std::process::Command::new("tar");
+        let stored = tar
+            .args(["-xOzf", archive, "./audit.json"])
+            .output()
+            .unwrap();
+        let mut report: AuditReport = serde_json::from_slice(&stored.stdout).unwrap();
         let seeds = serde_json::json!({"tried": 18, "agree": 1, "disagree": 0});
         let evidence = serde_json::json!({
             "why": "", "confirmed": false, "seeds": seeds, "first_seed": "0", "run_seed": "0",

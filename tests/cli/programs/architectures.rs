@@ -116,7 +116,7 @@ fn a_recording_of_foreign_servers_names_their_architecture() {
     let text = output(&lab, "run s.json --schedule choices.json", 0);
     assert_in_order(&text, &[&notice()]);
 
-    let session = include_str!("../../compat/releases/c058098/session.json");
+    let session = &crate::archives::read("c058098", "session.json");
     rename_servers("session.json", session);
     let text = output(&lab, "replay session.json", 2);
     assert_in_order(&text, &[&notice()]);

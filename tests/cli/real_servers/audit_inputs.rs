@@ -118,7 +118,7 @@ fn a_server_starts_with_the_drawn_settings_and_parses_the_drawn_commands() {
 #[test]
 #[ignore = "needs real servers"]
 fn a_released_checkpoint_is_refused_for_its_model_version_and_not_for_its_setups() {
-    let stored = include_str!("../../compat/releases/69a27bf/shard-audit-1.json");
+    let stored = &crate::archives::read("69a27bf", "shard-audit-1.json");
     let workspace = Workspace::new();
     workspace.write("old.json", stored);
     let output = workspace.run("audit --seeds 2 --resume old.json", &server("9.1.0"));

@@ -1,14 +1,15 @@
 //! The files of releases that only real servers can open.
 
 use super::{Workspace, findings, server};
-
-const RELEASE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compat/releases/03f6ffe");
+use crate::archives::unpack;
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn released_seeds_of_servers_and_programs_pass() {
+    let directory = unpack("03f6ffe");
+    let release = directory.path().display();
     for program in ["", " --program app=false"] {
-        let arguments = format!("check --scenarios {RELEASE}/real-seeds{program}");
+        let arguments = format!("check --scenarios {release}/real-seeds{program}");
         let entry = &Workspace::new().json(&arguments, &server("9.1.0"))["items"][0];
         assert_eq!(
             [&entry["kind"], &entry["outcome"]],
@@ -20,7 +21,9 @@ fn released_seeds_of_servers_and_programs_pass() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_released_folder_of_scripts_runs() {
-    let arguments = format!("run {RELEASE}/exported/drill.json --scripts {RELEASE}/exported/pods");
+    let directory = unpack("03f6ffe");
+    let release = directory.path().display();
+    let arguments = format!("run {release}/exported/drill.json --scripts {release}/exported/pods");
     let report = Workspace::new().json(&arguments, &server("9.1.0"));
     assert!(findings(&report).contains(&"two-primaries"), "{report}");
 }
@@ -30,7 +33,8 @@ fn a_released_folder_of_scripts_runs() {
 fn a_released_corpus_opens_without_a_warning() {
     let workspace = Workspace::new();
     let copy = std::process::Command::new("cp")
-        .args(["-r", &format!("{RELEASE}/../4180439/corpus")])
+        .arg("-r")
+        .arg(unpack("4180439").path().join("corpus"))
         .arg(workspace.path())
         .status();
     assert!(copy.unwrap().success());

@@ -1,5 +1,7 @@
 //! Integration tests of the model against recordings of real servers, and of the program.
 
+#[path = "../../../tests/releases/mod.rs"]
+mod archives;
 mod cli;
 mod folder;
 mod recorded;

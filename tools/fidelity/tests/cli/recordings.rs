@@ -7,7 +7,7 @@ use std::process::Command;
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
 
-use super::lab::{Lab, repository};
+use super::lab::Lab;
 use crate::sampling::one_in;
 
 /// A short recording that agrees with the model.
@@ -18,13 +18,16 @@ const EVIL: &str = "x\u{1b}[31m\r\nforged\u{7}\u{9b}2J\u{202e}z";
 
 #[test]
 fn the_recording_of_every_release_opens_and_agrees() {
-    let releases = repository().join("tests/compat/releases");
-    let count = fs::read_dir(&releases).expect("the releases").count();
-    assert!(count >= 10, "fixtures are missing");
+    let names = crate::archives::names();
+    let releases: Vec<_> = names
+        .iter()
+        .map(|name| crate::archives::unpack(name))
+        .collect();
+    let count = releases.len();
 
     let mut arguments = vec!["recordings".to_owned()];
-    for release in fs::read_dir(&releases).expect("the releases") {
-        let recording = release.expect("an entry").path().join("recording.jsonl");
+    for release in &releases {
+        let recording = release.path().join("recording.jsonl");
         arguments.push(recording.display().to_string());
     }
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
