@@ -1,123 +1,29 @@
-//! The command line of Rebound, a deterministic simulator of Valkey failovers.
+//! The `rebound` binary: the core, with the optional parts that Cargo's features select.
 
-mod arguments;
-mod cli;
-mod commands;
-mod exit;
-mod help;
-mod hints;
-mod interrupts;
-mod library;
-mod output;
-mod progress;
-mod render;
-mod saved_runs;
-mod writer;
+#[cfg(test)]
+mod tests;
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 
-use rebound_batch::panics;
+use rebound_cli::parts::Build;
 
-use cli::CliCommand;
-use exit::{Exit, Failure};
-use output::{Output, print_failure, print_message};
+const BUILD: Build = Build {
+    commit: option_env!("REBOUND_BUILT_FROM"),
+    parts: &[
+        #[cfg(feature = "real")]
+        &rebound_cli_real::Real,
+        #[cfg(feature = "deployments")]
+        &rebound_cli_deployments::Deployments,
+        #[cfg(feature = "specialists")]
+        &rebound_cli_specialists::Specialists,
+    ],
+};
 
 fn main() -> ExitCode {
-    // `serve` starts its program through a copy of Rebound, which sets the parent-death signal on
-    // Linux and then execs the program.
-    if let Some(code) = rebound_host::trampoline::exec_if_requested(print_message) {
-        return code.into();
+    #[cfg(feature = "real")]
+    if let Some(code) = rebound_cli_real::exec_if_requested() {
+        return code;
     }
 
-    let cli = match cli::parse() {
-        Ok(cli) => cli,
-        Err(code) => return code,
-    };
-
-    // A panic becomes one message and exit code 70. With `RUST_BACKTRACE` set, it is also printed.
-    panics::install_hook(std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0"));
-    let mut out = Output::new(&cli.global);
-    let git_bisect = cli.global.git_bisect;
-    let inputs = cli.input_files();
-    let outcome = panics::catch_with_context(
-        || "outside of any run".to_owned(),
-        || {
-            cli.check_format()?;
-            cli.prepare_outputs(&mut out)?;
-            dispatch(cli.command, &mut out)
-        },
-    )
-    .unwrap_or_else(|panic| Err(panic.into()));
-
-    // Output printed before a failure is still useful.
-    let flushed = out.finish(outcome.is_ok());
-    if flushed.is_ok() {
-        for message in writer::describe_kept_files() {
-            print_message(&message);
-        }
-    }
-    let exit = match outcome.and_then(|exit| flushed.map(|()| exit)) {
-        Ok(exit) => exit,
-        Err(failure) => {
-            explain_failure(&failure, &inputs);
-            failure.exit
-        }
-    };
-    interrupts::finish_termination();
-    if git_bisect {
-        exit.for_git_bisect()
-    } else {
-        exit.into()
-    }
-}
-
-/// Prints the failure, or the answer to a log in place of a parser's complaint about that log.
-fn explain_failure(failure: &Failure, inputs: &[PathBuf]) {
-    let mut answers = Vec::new();
-    if failure.exit == Exit::Usage {
-        answers.extend(inputs.iter().filter_map(|input| hints::for_log(input)));
-    }
-    for answer in &answers {
-        output::print_multiline(answer);
-    }
-
-    // With other inputs, the complaint may be about one of those.
-    let has_only_logs = !inputs.is_empty() && answers.len() == inputs.len();
-    if !(failure.is_of_input && has_only_logs) {
-        print_failure(failure);
-    }
-}
-
-fn dispatch(command: CliCommand, out: &mut Output) -> Result<Exit, Failure> {
-    match command {
-        CliCommand::Test(arguments) => commands::test::run(&arguments, out),
-        CliCommand::Audit(arguments) => commands::audit::run(&arguments, out),
-        CliCommand::Drill(arguments) => commands::drill::run(&arguments, out),
-        CliCommand::Init(arguments) => commands::init::run(&arguments, out),
-        CliCommand::Run(arguments) => commands::run::run(&arguments, out),
-        CliCommand::Sweep(arguments) => commands::sweep::run(&arguments, out),
-        CliCommand::Replay(arguments) => commands::replay::run(&arguments, out),
-        CliCommand::Cause(arguments) => commands::cause::run(&arguments, out),
-        CliCommand::Shrink(arguments) => commands::shrink::run(&arguments, out),
-        CliCommand::Explore(arguments) => commands::explore::run(&arguments, out),
-        CliCommand::Tui(arguments) => commands::tui::run(&arguments, out),
-        CliCommand::Compare(arguments) => commands::compare::run(&arguments, out),
-        CliCommand::Merge(arguments) => commands::merge::run(&arguments, out),
-        CliCommand::Bisect(arguments) => commands::bisect::run(&arguments, out),
-        CliCommand::Mutate(arguments) => commands::mutate::run(&arguments, out),
-        CliCommand::Man(arguments) => commands::man::run(&arguments, cli::command(), out),
-        CliCommand::Serve(arguments) => commands::serve::run(&arguments, out),
-        CliCommand::Conform(arguments) => commands::conform::run(&arguments, out),
-        CliCommand::Report(arguments) => commands::report::run(&arguments, out),
-        CliCommand::Check(arguments) => commands::check::run(&arguments, out),
-        CliCommand::CheckHistory(arguments) => commands::check_history::run(&arguments, out),
-        CliCommand::Scenarios(arguments) => commands::scenarios::run(&arguments, out),
-        CliCommand::Versions(arguments) => commands::versions::run(&arguments, out),
-        CliCommand::Libraries(arguments) => commands::libraries::run(&arguments, out),
-        CliCommand::Schema(arguments) => commands::schema::run(&arguments, out),
-        CliCommand::Completions(arguments) => {
-            commands::completions::run(&arguments, cli::command(), out)
-        }
-    }
+    rebound_cli::main(BUILD)
 }

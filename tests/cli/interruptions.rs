@@ -57,7 +57,7 @@ name: failover
 version: 8.0.0-rc1
 nodes: [{name: old}, {name: new, replica_of: old}]
 network: {latency: 1ms}
-clients: [{name: web, count: 50, library: valkey-go-redirect}]
+clients: [{name: web, count: 50, library: valkey-go-redirect, workload: {mix: {get: 1}}}]
 timeline:
   - {at: 1s, do: {command: {node: old, run: [FAILOVER TIMEOUT 10000]}}}
   - {when: {node: old, failover_state: failover-in-progress}, do: {clog: {from: old, to: new, lasts: 2s}}}

@@ -6,7 +6,7 @@ must return, and none may restart twice. `docker compose config` gets each edite
 field that the text names in any other way fails its case.
 
 With --rebound, the texts are those of its drills. With --cases, they come from a file that
-sim/jobs/import/tests/changes/real_servers.rs writes, which has the edits that few drills recommend.
+sim/deployments/import/tests/changes/real_servers.rs writes, which has the edits that few drills recommend.
 
 PROGRAMS is a folder with etcd, kube-apiserver, kube-controller-manager, kubectl, docker-compose and
 openssl. The script needs PyYAML. runbooks.py follows the steps for the servers themselves.

@@ -5,7 +5,7 @@ In most cases, each node and one Sentinel restart beside each step that changes 
 hand-over, the old primary does. The others replace whole pods, or begin with a node that is down or has no data.
 No write may be lost. After a further restart of every process, the changed settings must be the new
 ones, and all others as before. A replica must then take over when the primary is killed.
-sim/jobs/import/tests/changes/real_servers.rs writes the cases.
+sim/deployments/import/tests/changes/real_servers.rs writes the cases.
 """
 
 import argparse

@@ -20,7 +20,9 @@ const LAYERED: [&str; 1] = ["sim/real/host/src/hosted/"];
 #[ignore = "large: parses every source file of the workspace"]
 fn top_level_modules_form_no_cycle() {
     let sources = sources("rs");
-    let folders = packages().into_iter().map(|package| package.path("src/"));
+    // The root package has no modules, and its folder has those of other crates.
+    let libraries = packages().into_iter().skip(1);
+    let folders = libraries.map(|package| package.source_folder());
     let folders = folders.chain(LAYERED.map(str::to_owned));
     assert_none(
         folders
@@ -42,7 +44,9 @@ fn cycles(folder: &str, sources: &[Source]) -> Vec<Complaint> {
 fn imports(folder: &str, sources: &[Source]) -> Graph {
     let mut graph = Graph::new();
     // The path of the folder's own module, such as `crate::hosted`.
+    let is_flat_crate = packages().iter().any(|package| package.path("") == folder);
     let (_, nested) = folder.split_once("src/").expect("a source folder");
+    let nested = if is_flat_crate { "" } else { nested };
     let root: Vec<&str> = ["crate"]
         .into_iter()
         .chain(nested.split_terminator('/'))

@@ -1,57 +1,79 @@
-//! Checks that the simulator's crates depend on no crate for real processes or jobs.
+//! Checks that the folders of crates depend on each other in one direction, and that Cargo's features
+//! select only whole crates.
 
 use toml::Value;
 
 use crate::complaint::{Complaint, assert_none};
-use crate::repository::{Package, packages, read};
+use crate::repository::{Package, packages, read, sources};
 
 const PAGE: &str = "ARCHITECTURE.md";
 const SECTIONS: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
 
+/// The folders of the core, each of which may use the earlier ones.
+const CORE: [&str; 3] = ["sim/core", "sim/jobs", "src/core"];
+
 #[test]
-fn the_simulator_depends_on_no_other_group() {
-    let page = read(PAGE);
-    let simulator = crates_under(&page, "The simulator");
-    assert!(simulator.contains(&"rebound-sim"), "{simulator:?}");
+fn the_folders_depend_on_each_other_in_one_direction() {
+    let packages = packages();
+    let ruled: Vec<&Package> = packages.iter().filter(|it| is_ruled(it)).collect();
+    assert!(ruled.len() > 20, "{ruled:?}");
 
-    let mut packages = packages();
-    packages.retain(|package| simulator.contains(&package.name.as_str()));
-    assert_eq!(packages.len(), simulator.len(), "{simulator:?}");
-
-    let complaints = packages
+    let complaints = ruled
         .iter()
-        .flat_map(|package| foreign_dependencies(package, &simulator));
+        .flat_map(|package| foreign_dependencies(package, &packages));
     assert_none(complaints.collect());
 }
 
 #[test]
 fn every_library_crate_is_in_one_group() {
     let page = read(PAGE);
-    let groups = ["The simulator", "Real processes", "Jobs"];
-    let listed = groups.map(|heading| crates_under(&page, heading)).concat();
-
-    for package in packages() {
-        if package.folder.starts_with("sim/") {
-            let rows = listed.iter().filter(|name| **name == package.name);
-            assert_eq!(rows.count(), 1, "{PAGE}: rows of {}", package.name);
-        }
+    for package in packages().into_iter().filter(is_ruled) {
+        let row = format!("| `{}` | `{}` |", package.folder, package.name);
+        assert_eq!(page.matches(&row).count(), 1, "{PAGE}: {row}");
     }
 }
 
-/// Returns the second column of the table under a heading.
-fn crates_under<'p>(page: &'p str, heading: &str) -> Vec<&'p str> {
-    let (_, rest) = page.split_once(&format!("### {heading}\n")).expect(heading);
-    let section = rest.lines().take_while(|line| !line.starts_with('#'));
-    let rows = section.filter(|line| line.starts_with("| `"));
-    rows.filter_map(|row| row.split('`').nth(3)).collect()
+#[test]
+fn only_the_binary_asks_for_features() {
+    let mut files = sources("rs");
+    files.retain(|file| file.path.starts_with("src/") || file.path.starts_with("sim/"));
+    files.retain(|file| file.text.contains("(feature = "));
+
+    let paths: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
+    assert_eq!(paths, ["src/main.rs"]);
 }
 
-/// Finds the crates of the workspace outside `group` that `package` uses on any platform.
-fn foreign_dependencies(package: &Package, group: &[&str]) -> Vec<Complaint> {
+/// The binary and the maintainers' programs may use any crate.
+fn is_ruled(package: &Package) -> bool {
+    package.folder.starts_with("sim/") || package.folder.starts_with("src/")
+}
+
+/// Returns the folder of a crate's group, such as `sim/real`.
+fn group_of(package: &Package) -> String {
+    let parts: Vec<&str> = package.folder.split('/').take(2).collect();
+    parts.join("/")
+}
+
+/// Returns the groups that a crate of `group` may use.
+fn usable_groups(group: &str) -> Vec<String> {
+    let core = CORE.map(str::to_owned);
+    if let Some(index) = CORE.iter().position(|own| *own == group) {
+        return core[..=index].to_vec();
+    }
+
+    match group.strip_prefix("src/") {
+        Some(part) => [&core[..], &[format!("sim/{part}")]].concat(),
+        None => [&core[..2], &[group.to_owned()]].concat(),
+    }
+}
+
+/// Finds the crates of the `workspace` that `package` must not use, on any platform.
+fn foreign_dependencies(package: &Package, workspace: &[Package]) -> Vec<Complaint> {
     let mut scopes = vec![&package.manifest];
     if let Some(Value::Table(platforms)) = package.manifest.get("target") {
         scopes.extend(platforms.values().filter_map(Value::as_table));
     }
+    let usable = usable_groups(&group_of(package));
 
     let mut complaints = Vec::new();
     for scope in scopes {
@@ -59,17 +81,28 @@ fn foreign_dependencies(package: &Package, group: &[&str]) -> Vec<Complaint> {
             .iter()
             .filter_map(|section| scope.get(*section)?.as_table());
         for name in tables.flat_map(|table| table.keys()) {
-            if name.starts_with("rebound") && !group.contains(&name.as_str()) {
+            let used = workspace.iter().find(|other| other.name == *name);
+            if used.is_some_and(|used| !usable.contains(&group_of(used))) {
                 complaints.push(Complaint::new(
                     package.path("Cargo.toml"),
                     1,
                     format!("a dependency on {name}"),
-                    format!("only the simulator's crates, which {PAGE} lists"),
+                    format!("only crates in {}", usable.join(", ")),
                 ));
             }
         }
     }
     complaints
+}
+
+fn refusals(folder: &str, section: &str, used: &str) -> usize {
+    let manifest = format!("[{section}]\nrebound-net = '1'\n{used} = '1'\nserde = '1'");
+    let package = Package {
+        name: "a".to_owned(),
+        folder: folder.to_owned(),
+        manifest: manifest.parse().expect("a manifest"),
+    };
+    foreign_dependencies(&package, &packages()).len()
 }
 
 #[test]
@@ -79,15 +112,28 @@ fn a_foreign_dependency_is_found_in_every_section() {
         "dev-dependencies",
         "target.unix.dependencies",
     ] {
-        let manifest = format!("[{section}]\nrebound-net = '1'\nrebound-host = '1'\nserde = '1'");
-        let package = Package {
-            name: "a".to_owned(),
-            folder: "sim/a".to_owned(),
-            manifest: manifest.parse().expect("a manifest"),
-        };
+        assert_eq!(
+            refusals("sim/core/a", section, "rebound-host"),
+            1,
+            "{section}"
+        );
+    }
+}
 
-        let found = foreign_dependencies(&package, &["rebound-net"]);
-        assert_eq!(found.len(), 1, "{section}: {found:?}");
-        assert_eq!(found[0].found, "a dependency on rebound-host");
+#[test]
+fn the_core_uses_no_part_and_a_part_no_other() {
+    for (folder, used, is_refused) in [
+        ("sim/core/a", "rebound-pool", true),
+        ("sim/jobs/a", "rebound-import", true),
+        ("src/core", "rebound-host", true),
+        ("src/core", "rebound-batch", false),
+        ("sim/deployments/a", "rebound-host", true),
+        ("sim/real/a", "rebound-cli", true),
+        ("sim/real/a", "rebound-trial", false),
+        ("src/real", "rebound-cli-deployments", true),
+        ("src/real", "rebound-host", false),
+    ] {
+        let found = refusals(folder, "dependencies", used);
+        assert_eq!(found, usize::from(is_refused), "{folder} uses {used}");
     }
 }

@@ -38,7 +38,7 @@ fn no_debug_assertion_is_turned_off() {
     };
     let mut complaints = Vec::new();
     for package in packages.iter().filter(is_off) {
-        let folder = package.path("src/");
+        let folder = package.source_folder();
         for source in sources.iter().filter(|it| it.path.starts_with(&folder)) {
             if let Some(index) = source
                 .text

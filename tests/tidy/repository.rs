@@ -33,6 +33,13 @@ pub struct Package {
 }
 
 impl Package {
+    /// Returns the folder of the sources, with a final slash. The crates below `src/` have no
+    /// second folder of that name.
+    pub fn source_folder(&self) -> String {
+        let is_flat = self.folder.starts_with("src/");
+        self.path(if is_flat { "" } else { "src/" })
+    }
+
     /// Converts a path in the package to one relative to the repository's root.
     pub fn path(&self, inside: &str) -> String {
         if self.folder.is_empty() {

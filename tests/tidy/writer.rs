@@ -1,10 +1,10 @@
-//! Checks that the binary writes its files through `src/writer`.
+//! Checks that the binary writes its files through `src/core/writer`.
 
 use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Source, sources};
 
 /// `--export-scripts` writes configuration files and programs, into an empty folder or with `--force`.
-const EXEMPT: [&str; 2] = ["src/writer/mod.rs", "src/commands/drill/scripts.rs"];
+const EXEMPT: [&str; 2] = ["src/core/writer/mod.rs", "src/deployments/drill/scripts.rs"];
 
 fn direct_writes(source: &Source) -> Vec<Complaint> {
     let lines = source
@@ -31,6 +31,7 @@ fn direct_writes(source: &Source) -> Vec<Complaint> {
 fn commands_use_the_writer() {
     let mut files = sources("rs");
     files.retain(|file| file.path.starts_with("src/") && !EXEMPT.contains(&&*file.path));
+    files.retain(|file| !file.path.contains("/tests"));
     assert_none(files.iter().flat_map(direct_writes).collect());
 }
 

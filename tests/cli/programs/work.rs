@@ -2,9 +2,10 @@
 
 use std::sync::{Arc, Mutex};
 
-use rebound_batch::program_test::{self, DiscoveryMode, TestDeployment, TestOptions};
 use rebound_engine::Duration;
 use rebound_host::programs::ProgramCommand;
+use rebound_real_jobs::program_test;
+use rebound_real_jobs::program_test::{DiscoveryMode, TestDeployment, TestOptions};
 use rebound_serve::ProgramSet;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::{ALL_CLIENTS, ProgramLauncher, ProgramReport, RunChoices};

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
-use rebound_batch::audit::{AuditOptions, AuditProgress, audit};
 use rebound_batch::{ProgressListener, Seeds};
 use rebound_host::ServerBinarySelection;
+use rebound_real_jobs::audit::{AuditOptions, AuditProgress, audit};
 use rebound_sim::scenario;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};

@@ -127,6 +127,6 @@ fn a_released_checkpoint_is_refused_for_its_model_version_and_not_for_its_setups
     assert!(message.contains("model version 11"), "{message}");
     assert_eq!(
         std::fs::read_to_string(workspace.path().join("old.json")).unwrap(),
-        stored
+        *stored
     );
 }

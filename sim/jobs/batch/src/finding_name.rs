@@ -12,7 +12,7 @@ const BY: &str = " by ";
 
 /// The parts of a finding's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct FindingName<'a> {
+pub struct FindingName<'a> {
     pub check: CheckId,
     cause: Option<&'a str>,
     lasts_to_the_end: bool,

@@ -1,6 +1,6 @@
-//! The jobs that judge and analyse runs: regression checks, comparisons of versions, fault search,
-//! audits of real builds, tests of programs, and the analysis of findings. They build on
-//! `rebound-pool`, whose runs and sweeps this crate re-exports.
+//! The jobs that judge and analyse runs: regression checks, comparisons of versions, fault search
+//! and the analysis of findings. They build on `rebound-pool`, whose runs and sweeps this crate
+//! re-exports.
 //!
 //! An installed binary does not optimise this crate, so work for each event belongs in the sinks of
 //! `rebound-pool`.
@@ -24,9 +24,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-pub mod audit;
 pub mod baseline;
-pub mod benchmark;
 pub mod bisect;
 pub mod cause;
 pub mod check;
@@ -34,13 +32,11 @@ pub mod compare;
 mod counterfactual;
 mod delay_search;
 pub mod explain;
-mod finding_name;
+pub mod finding_name;
 pub mod fix;
-pub mod mutate;
 pub mod own_versions;
-pub mod program_test;
 pub mod row_changes;
-mod saved_seed;
+pub mod saved_seed;
 pub mod schedule;
 mod selected_finding;
 pub mod shrink;
@@ -48,6 +44,7 @@ pub mod stored;
 mod summary;
 pub mod swarm;
 pub mod sweep_growth;
+pub mod symptom;
 pub mod trials;
 
 pub use bisect::{BisectOptions, BisectReport, bisect};
@@ -55,7 +52,6 @@ pub use cause::{RootCauseOptions, RootCauseReport, cause};
 pub use check::{RegressionCheckOptions, check};
 pub use compare::{CompareOptions, compare};
 pub use counterfactual::unless_refused;
-pub use mutate::{MutateOptions, MutateProgress, MutateReport, mutate};
 pub use shrink::{ShrinkOptions, ShrinkProgress, ShrinkReport, shrink};
 pub use swarm::{FaultSearchOptions, swarm};
 

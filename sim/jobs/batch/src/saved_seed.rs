@@ -7,13 +7,13 @@ use rebound_stored::migrations::reproducer::seed_and_symptom;
 use serde_json::{Value, json};
 
 /// Notes in `scenario` that it has `symptom` with `seed`. `shown` is the same for a reader.
-pub(crate) fn write(scenario: &mut Value, seed: u64, symptom: &str, shown: impl Display) {
+pub fn write(scenario: &mut Value, seed: u64, symptom: &str, shown: impl Display) {
     scenario["description"] = json!(format!("With --seed {seed} it shows {shown}."));
     scenario["reproduces"] = json!({"seed": seed.to_string(), "symptom": symptom});
 }
 
 /// Returns the seed and the symptom, if `plan` has them.
-pub(crate) fn read(plan: &Plan) -> Option<(u64, &str)> {
+pub fn read(plan: &Plan) -> Option<(u64, &str)> {
     let scenario = &plan.document;
     let (seed, symptom) = match &scenario.reproduces {
         Some(saved) => (saved.seed.as_str(), saved.symptom.as_str()),

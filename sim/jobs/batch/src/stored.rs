@@ -1,4 +1,4 @@
-//! The reports of sweeps, comparisons and audits, rebuilt from checkpoint files without running any seed.
+//! The reports of sweeps and comparisons, rebuilt from checkpoint files without running any seed.
 //!
 //! A checkpoint of any model version can be read, even if its scenario file is gone.
 
@@ -9,13 +9,11 @@ use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, quoted};
 use rebound_sim::valkey::Behaviour;
 
-use crate::audit::{AuditCheckpointState, AuditReport};
 pub use crate::checkpoint::CheckpointScenarioRef;
 use crate::checkpoint::{Checkpoint, CheckpointFile, CheckpointHeader, CheckpointedJobState};
 use crate::compare::{CompareCheckpointState, CompareReport};
 use crate::error::Error;
 use crate::files;
-use crate::program_test::{TestCheckpointState, TestReport};
 use crate::seeds::Seeds;
 use crate::sweep::SweepCheckpointState;
 
@@ -28,10 +26,33 @@ pub enum ReportFromCheckpoints {
     Sweep(Box<SweepFromCheckpoints>),
     /// A comparison.
     Comparison(Box<CompareReport>),
-    /// An audit.
-    Audit(Box<AuditReport>),
-    /// A test of programs.
-    Test(Box<TestReport>),
+    /// A job whose checkpoints only the part for real processes can read.
+    Unread(RealJob),
+}
+
+/// A job of the part for real processes.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum RealJob {
+    Audit,
+    Test,
+}
+
+impl RealJob {
+    /// Returns the `schema` of the job's checkpoints, without its version.
+    pub const fn checkpoint_kind(self) -> &'static str {
+        match self {
+            RealJob::Audit => "rebound.audit-state",
+            RealJob::Test => "rebound.test-state",
+        }
+    }
+
+    /// Returns the `schema` of the job's report.
+    pub const fn report_schema(self) -> &'static str {
+        match self {
+            RealJob::Audit => "rebound.audit/1",
+            RealJob::Test => "rebound.test/1",
+        }
+    }
 }
 
 /// The kind of job that a checkpoint belongs to.
@@ -39,8 +60,7 @@ pub enum ReportFromCheckpoints {
 enum CheckpointedJob {
     Sweep,
     Comparison,
-    Audit,
-    Test,
+    Real(RealJob),
 }
 
 /// A sweep that was read from checkpoints.
@@ -74,8 +94,7 @@ pub fn inspect(path: &Path, find: ScenarioLookup<'_>) -> Result<ReportFromCheckp
     let file = CheckpointFile::to_report(path);
     match job_of(path)? {
         CheckpointedJob::Sweep => return report_sweep(&file.load()?, find),
-        CheckpointedJob::Audit => return Ok(report_audit(&file.load()?)),
-        CheckpointedJob::Test => return Ok(report_test(&file.load()?)),
+        CheckpointedJob::Real(job) => return Ok(ReportFromCheckpoints::Unread(job)),
         CheckpointedJob::Comparison => {}
     }
     let mut checkpoint = file.load::<CompareCheckpointState>()?;
@@ -99,24 +118,28 @@ pub fn combine(
     let Some(first) = files.first() else {
         return Err(Error::Input("expected results to merge".to_owned()));
     };
-    out.map(files::probe).transpose()?;
-    let _writer_lock = out.map(files::lock_as_only_writer).transpose()?;
 
     match job_of(first)? {
         CheckpointedJob::Sweep => merge_and_report(files, out, |sum| report_sweep(sum, find)),
         CheckpointedJob::Comparison => {
             merge_and_report(files, out, |sum| report_comparison(sum, find))
         }
-        CheckpointedJob::Test => merge_and_report(files, out, |sum| Ok(report_test(sum))),
-        CheckpointedJob::Audit => merge_and_report(files, out, |sum| Ok(report_audit(sum))),
+        CheckpointedJob::Real(job) => Ok(ReportFromCheckpoints::Unread(job)),
     }
 }
 
-fn merge_and_report<T: CheckpointedJobState>(
+/// Merges the checkpoints of one kind of job, and returns the `report` of their sum.
+///
+/// # Errors
+/// As [`combine`].
+pub fn merge_and_report<State: CheckpointedJobState, Report>(
     files: &[PathBuf],
     out: Option<&Path>,
-    report: impl FnOnce(&Checkpoint<T>) -> Result<ReportFromCheckpoints, Error>,
-) -> Result<ReportFromCheckpoints, Error> {
+    report: impl FnOnce(&Checkpoint<State>) -> Result<Report, Error>,
+) -> Result<Report, Error> {
+    out.map(files::probe).transpose()?;
+    let _writer_lock = out.map(files::lock_as_only_writer).transpose()?;
+
     let sum = Checkpoint::merge(files)?;
     // The report can still fail, and then `out` must stay as it was.
     let stored = report(&sum)?;
@@ -167,24 +190,18 @@ fn report_comparison(
     Ok(ReportFromCheckpoints::Comparison(Box::new(report)))
 }
 
-fn report_test(saved: &Checkpoint<TestCheckpointState>) -> ReportFromCheckpoints {
-    ReportFromCheckpoints::Test(Box::new(saved.state.report()))
-}
-
-fn report_audit(saved: &Checkpoint<AuditCheckpointState>) -> ReportFromCheckpoints {
-    let complete = saved.state.remaining_seeds().is_empty();
-    ReportFromCheckpoints::Audit(Box::new(saved.state.report(&saved.origin.model, complete)))
-}
-
 /// Returns the kind of a checkpoint, and refuses any other file.
 fn job_of(path: &Path) -> Result<CheckpointedJob, Error> {
     files::reject_special(path)?;
     let header: CheckpointHeader = files::read_json(path, EXPECTED)?;
+    let mut real_jobs = [RealJob::Audit, RealJob::Test].into_iter();
+    if let Some(job) = real_jobs.find(|job| job.checkpoint_kind() == header.kind()) {
+        return Ok(CheckpointedJob::Real(job));
+    }
+
     match header.kind() {
         SweepCheckpointState::KIND => Ok(CheckpointedJob::Sweep),
         CompareCheckpointState::KIND => Ok(CheckpointedJob::Comparison),
-        TestCheckpointState::KIND => Ok(CheckpointedJob::Test),
-        AuditCheckpointState::KIND => Ok(CheckpointedJob::Audit),
         other => Err(Error::Input(format!(
             "{} is not {EXPECTED}: its schema is {}",
             path.display(),

@@ -14,7 +14,7 @@ use crate::run_spec::RunSpec;
 use crate::{Error, ProgressListener, Seeds};
 
 /// Executes one run of a trial. A program runs once, because its explanation replays the trace.
-pub(crate) fn observe(case: &RunSpec) -> Result<TrialRun, Error> {
+pub fn observe(case: &RunSpec) -> Result<TrialRun, Error> {
     let case = case.recorded()?;
     let mut observer = TrialObserver::new(&case.plan);
     let report = case.run(&mut observer)?;
@@ -96,7 +96,7 @@ pub struct TrialProgress {
 }
 
 impl<O: TrialOutline> TrialBatch<O> {
-    pub(crate) fn progress(&self) -> TrialProgress {
+    pub fn progress(&self) -> TrialProgress {
         TrialProgress {
             done: self.trials.len() as u64,
             failed: self.trials.iter().filter(|row| O::has_failed(row)).count() as u64,

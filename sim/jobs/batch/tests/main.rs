@@ -2,7 +2,6 @@
 
 mod compare;
 mod explain;
-mod mutate;
 #[path = "../../../../tests/sampling/mod.rs"]
 mod sampling;
 mod shrink;

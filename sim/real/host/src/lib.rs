@@ -4,7 +4,7 @@
 //! usual [`ScenarioRunner`](rebound_sim::ScenarioRunner):
 //!
 //! ```no_run
-//! use rebound_host::ServerBinarySelection;
+//! use crate::ServerBinarySelection;
 //! use rebound_sim::{ScenarioRunner, scenario, trace::NoTrace};
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -24,18 +24,15 @@ mod addresses;
 pub mod build_release;
 #[cfg(virtual_time)]
 mod call_logs;
-pub mod cluster_nodes;
 pub mod config_files;
 pub mod coverage;
 mod debug_info;
 #[cfg(virtual_time)]
 mod hosted;
-pub mod info;
 mod program;
 pub mod programs;
 pub mod reply;
 pub mod resp;
-pub mod script_folder;
 mod selection;
 pub mod server_log;
 pub mod trampoline;

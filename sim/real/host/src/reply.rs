@@ -311,7 +311,7 @@ fn parse_info(
     replication: ReplicationStatus,
     address: impl Fn(&str, u16) -> Option<Addr>,
 ) -> Reply {
-    let fields = crate::info::fields(text);
+    let fields = rebound_formats::info::fields(text);
     let field = |name: &str| fields.get(name).copied();
     let port = field("master_port").and_then(|port| port.parse().ok());
     let primary = field("master_host").zip(port);

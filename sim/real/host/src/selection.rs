@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use derive_more::Display;
 use rebound_engine::Time;
+use rebound_formats::script_folder::ScriptFolder;
 use rebound_sim::scenario::shell_word;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::coverage::WatchedLines;
 use crate::programs::ProgramCommand;
-use crate::script_folder::ScriptFolder;
 
 /// The binaries of a run.
 ///

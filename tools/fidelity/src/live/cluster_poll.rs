@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use rebound_host::cluster_nodes::ClusterNodesLine;
+use rebound_formats::cluster_nodes::ClusterNodesLine;
 use rebound_host::server_log::{ClusterLogEvent, NodeLogEvent, ReplicationLogEvent};
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::trace::Event;
@@ -61,7 +61,7 @@ fn read(text: &str, ids: &BTreeMap<String, String>) -> BTreeMap<String, ClusterN
 
 /// Parses the recorded fields of `CLUSTER INFO`.
 pub(super) fn parse_cluster_info(text: &str) -> Map<String, Value> {
-    let fields = rebound_host::info::fields(text).into_iter();
+    let fields = rebound_formats::info::fields(text).into_iter();
     let known = fields.filter(|(name, _)| FIELDS.contains(name));
     Map::from_iter(known.map(|(name, value)| (name.to_owned(), value.into())))
 }

@@ -4,7 +4,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use rebound_engine::Time;
-use rebound_host::info::{self, InfoFields};
+use rebound_formats::info;
+use rebound_formats::info::InfoFields;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
     ClusterEvent, FailoverEnd, FailoverState, NodeId, ReplId, ReplicationStatus, Role, ServerEvent,

@@ -3,8 +3,8 @@
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use rebound_formats::info;
 use rebound_host::config_files::millis;
-use rebound_host::info;
 use rebound_host::reply::Resp;
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::valkey::{NodeId, Persistence};

@@ -37,7 +37,7 @@ pub struct KeptSeedChange {
 
 impl KeptSeedChange {
     /// Returns a change of `entry` with no differences yet.
-    pub(super) fn of_entry(task: &RegressionTask, entry: &RegressionEntry) -> KeptSeedChange {
+    pub fn of_entry(task: &RegressionTask, entry: &RegressionEntry) -> KeptSeedChange {
         KeptSeedChange {
             is_of_other_model: entry.other_model_error().is_some(),
             has_real_software: entry.has_real_software(),
@@ -100,7 +100,7 @@ impl KeptSeedChange {
     }
 
     /// Adds the differences in harm and in the identities of findings.
-    pub(super) fn with(mut self, comparison: BaselineComparison) -> KeptSeedChange {
+    pub fn with(mut self, comparison: BaselineComparison) -> KeptSeedChange {
         self.has_remarks = !comparison.remarks.is_empty();
         self.has_regressed = comparison.has_regressed;
         self.harm = comparison.harm;

@@ -16,11 +16,11 @@ use super::baseline::{BaselineComparison, KeptBaseline};
 use super::change::KeptSeedChange;
 use super::file::RegressionEntry;
 use super::foreign_seeds;
+use super::subject::CheckSubject;
 use super::tasks::RegressionTask;
 use crate::error::Error;
 use crate::panics::try_run;
 use crate::pool::StopFlag;
-use crate::program_test::KeptTest;
 use crate::verify::{RunSpec, mismatch, rdrand_note};
 
 /// The result of a check task.
@@ -67,7 +67,7 @@ enum UntestedReason {
 }
 
 /// The result of a task, with the entry that `--keep` would write for it.
-pub(super) struct JudgedTask {
+pub struct JudgedTask {
     pub result: RegressionTaskResult,
     /// `None` for an expectation, and for a run that has tested nothing.
     pub kept: Option<RegressionEntry>,
@@ -77,7 +77,7 @@ pub(super) struct JudgedTask {
 }
 
 impl JudgedTask {
-    pub(crate) fn without_run(item: ScenarioTestResult, seed: Option<u64>) -> JudgedTask {
+    pub fn without_run(item: ScenarioTestResult, seed: Option<u64>) -> JudgedTask {
         JudgedTask {
             result: RegressionTaskResult {
                 item,
@@ -101,7 +101,7 @@ struct DecidingRun {
 }
 
 impl RegressionTask {
-    pub(super) fn entry_item(
+    pub fn entry_item(
         &self,
         entry: &RegressionEntry,
         outcome: CheckOutcome,
@@ -188,9 +188,9 @@ impl RegressionTask {
         seed: u64,
         entry: &RegressionEntry,
         file: &Path,
-        fail_on: Option<&[Owner]>,
+        subject: &CheckSubject,
     ) -> Result<JudgedTask, Error> {
-        let judged = self.judge_seed(seed, entry, file, fail_on)?;
+        let judged = self.judge_seed(seed, entry, file, subject)?;
         let has_passed = |judged: &JudgedTask| judged.result.item.outcome == CheckOutcome::Passed;
         if has_passed(&judged)
             || entry.other_model_error().is_none()
@@ -202,7 +202,7 @@ impl RegressionTask {
         // An earlier release ended no run at a busy loop, so its entry has the whole run's findings.
         let mut earlier = self.clone();
         Arc::make_mut(&mut earlier.plan).follow_loops();
-        let whole = earlier.judge_seed(seed, entry, file, fail_on)?;
+        let whole = earlier.judge_seed(seed, entry, file, subject)?;
         if !has_passed(&whole) {
             return Ok(judged);
         }
@@ -254,10 +254,11 @@ impl RegressionTask {
         seed: u64,
         entry: &RegressionEntry,
         file: &Path,
-        fail_on: Option<&[Owner]>,
+        subject: &CheckSubject,
     ) -> Result<JudgedTask, Error> {
-        if let Some(test) = KeptTest::of(&self.plan, self.version, seed) {
-            return self.judge_kept_test(&test, entry, fail_on);
+        let fail_on = subject.fail_on.as_deref();
+        if let Some(test) = subject.kept_test(self, seed) {
+            return test.judge(self, entry, fail_on);
         }
 
         let baseline = KeptBaseline::of(self, entry, seed);
@@ -429,7 +430,7 @@ pub(super) fn is_excused(run: &RunReport, fail_on: Option<&[Owner]>) -> bool {
 }
 
 /// Passes an item that has failed only for the findings of other owners.
-pub(super) fn excuse(item: &mut ScenarioTestResult) {
+pub fn excuse(item: &mut ScenarioTestResult) {
     if item.outcome == CheckOutcome::Failed {
         (item.outcome, item.replay) = (CheckOutcome::Passed, None);
         item.found

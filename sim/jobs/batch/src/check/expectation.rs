@@ -10,7 +10,7 @@ pub(super) const RULE_WITHOUT_REQUEST: &str = "the stated rule applied to no req
 
 /// Relaxes an expectation to what `seeds` seeds can decide. A sample smaller than the least default of
 /// `check` may miss a share of flagged runs, or the run with a long chain, by chance.
-pub(crate) fn relax_for_sample_size(mut expectation: Expectation, seeds: u64) -> Expectation {
+pub fn relax_for_sample_size(mut expectation: Expectation, seeds: u64) -> Expectation {
     if seeds < RegressionCheckOptions::SEEDS_PER_SCENARIO {
         expectation.min_max_chain = None;
         if let ExpectedVerdict::Share { least, most } = &mut expectation.verdict {
@@ -21,7 +21,7 @@ pub(crate) fn relax_for_sample_size(mut expectation: Expectation, seeds: u64) ->
 }
 
 /// The runs so far, summarised for one expectation.
-pub(crate) struct ExpectationTally<'a> {
+pub struct ExpectationTally<'a> {
     expectation: &'a Expectation,
     runs: u64,
     flagged_runs: u64,
@@ -127,7 +127,7 @@ impl<'a> ExpectationTally<'a> {
     }
 
     /// Returns whether the runs so far meet the expectation.
-    pub(crate) fn passed(&self) -> bool {
+    pub fn passed(&self) -> bool {
         self.problems.is_empty() && self.verdict_holds() && self.has_expected_chain_length()
     }
 
@@ -167,7 +167,7 @@ impl<'a> ExpectationTally<'a> {
     }
 
     /// Returns whether the expectation fails regardless of further runs.
-    pub(crate) fn is_refuted_early(&self) -> bool {
+    pub fn is_refuted_early(&self) -> bool {
         let by_verdict = match self.expectation.verdict {
             ExpectedVerdict::Clean | ExpectedVerdict::Flagged => !self.verdict_holds(),
             ExpectedVerdict::Share { .. } => false,
@@ -241,7 +241,7 @@ impl<'a> ExpectationTally<'a> {
     }
 
     /// Returns the seed that best demonstrates the failure, if there is one.
-    pub(crate) fn violating_seed(&self) -> Option<u64> {
+    pub fn violating_seed(&self) -> Option<u64> {
         if self.passed() {
             return None;
         }

@@ -19,7 +19,7 @@ use super::baseline::{FurtherRuns, identities_of};
 use super::kept_tests::{KeptTestResult, NO_RECOVERY};
 use super::schedule_files;
 use super::subject::CheckSubject;
-use crate::audit::pinned::PinnedSymptom;
+use crate::check::pinned::PinnedSymptom;
 use crate::error::Error;
 use crate::files;
 use crate::run_spec::RunSpec;
@@ -44,7 +44,7 @@ pub struct RegressionFile {
 /// A pinned run, with the data that reproduces its findings under a later model version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct RegressionEntry {
+pub struct RegressionEntry {
     /// The scenario's path, relative to the regression file, or the name of a built-in scenario.
     pub scenario: String,
     /// The changes to the scenario, each as for `--set`.
@@ -288,7 +288,7 @@ impl RegressionEntry {
     }
 
     /// Returns the result that `test` may have. An entry of release `4180439` has a run's findings.
-    pub(crate) fn expected_test_result(&self) -> KeptTestResult {
+    pub fn expected_test_result(&self) -> KeptTestResult {
         let checks = self.findings.iter().map(|check| check.name().to_owned());
         self.test.clone().unwrap_or(KeptTestResult {
             failures: checks.clone().collect(),
@@ -298,7 +298,7 @@ impl RegressionEntry {
     }
 
     /// Returns the entry that expects this result of `test` on `servers`.
-    pub(crate) fn kept_by_test(
+    pub fn kept_by_test(
         &self,
         result: KeptTestResult,
         figures: Option<FailoverFigures>,
@@ -433,7 +433,7 @@ impl RegressionEntry {
     }
 
     /// Returns the reason that the seed gives another run here, if it is from the other architecture.
-    pub(crate) fn architecture_mismatch(&self) -> Option<String> {
+    pub fn architecture_mismatch(&self) -> Option<String> {
         if !self.has_real_software() {
             return None;
         }

@@ -10,6 +10,7 @@ mod keep;
 mod kept_tests;
 mod location;
 mod new_seeds;
+mod pinned;
 mod report;
 mod retest;
 mod samples;
@@ -21,20 +22,19 @@ mod versions;
 
 use std::path::{Path, PathBuf};
 
-use rebound_sim::results::{CheckOutcome, Owner, ScenarioTestResult};
+use rebound_sim::results::{CheckOutcome, ScenarioTestResult};
 
 use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::pool::{JobOutcome, Pool, ResultOrder, StopFlag, available_threads};
 use crate::{files, memory_limit};
-use execute::JudgedTask;
-use file::RegressionEntry;
 use new_seeds::NewSeedSearch;
 use selection::TaskSelection;
 
-pub use execute::RegressionTaskResult;
-pub(crate) use expectation::{ExpectationTally, relax_for_sample_size};
-pub use file::RegressionFile;
+pub use execute::{JudgedTask, RegressionTaskResult, excuse};
+pub use expectation::{ExpectationTally, relax_for_sample_size};
+pub use file::{RegressionEntry, RegressionFile};
+pub use kept_tests::{KeptTestFinder, KeptTestResult, NO_RECOVERY, RepeatableTest};
 pub use location::FileLocation;
 pub use report::CheckReport;
 pub use selection::SkippedFile;
@@ -44,7 +44,7 @@ pub use tasks::{
     scenario_files,
 };
 
-pub use baseline::KeptHarmChange;
+pub use baseline::{BaselineComparison, CONFIRMED, KeptHarmChange, UNCONFIRMED};
 pub use change::KeptSeedChange;
 pub use retest::{RetestedSeed, retest};
 pub use versions::KeptVersionWarning;
@@ -208,8 +208,7 @@ pub fn check(
         .iter()
         .map(|pinned| &entries[pinned.entry])
         .collect();
-    let fail_on = subject.fail_on.as_deref();
-    let (judged, stopped) = judge_all(&items, &selected, &file, fail_on, threads, observer)?;
+    let (judged, stopped) = judge_all(&items, &selected, &file, subject, threads, observer)?;
     if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
         return Err(RegressionCheckError {
             error: error.clone(),
@@ -304,7 +303,7 @@ fn judge_all(
     items: &[RegressionTask],
     entries: &[&RegressionEntry],
     file: &Path,
-    fail_on: Option<&[Owner]>,
+    subject: &CheckSubject,
     threads: usize,
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
 ) -> Result<JudgedTasks, Error> {
@@ -312,9 +311,10 @@ fn judge_all(
     let judge = |(): &mut (), (index, item): (usize, &RegressionTask), stop: &StopFlag| {
         JobOutcome::<_, Error>::Done(match &item.what {
             RegressionTaskKind::Seed(seed, _) => {
-                item.judge_entry(*seed, entries[index], file, fail_on)
+                item.judge_entry(*seed, entries[index], file, subject)
             }
             RegressionTaskKind::Expectation(index, seeds) => {
+                let fail_on = subject.fail_on.as_deref();
                 item.judge_expectation(&item.plan.expect[*index], *seeds, fail_on, stop)
             }
         })

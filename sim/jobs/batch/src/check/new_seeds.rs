@@ -14,7 +14,7 @@ use super::tasks::{
     PinnedTask, RegressionTask, RegressionTaskKind, ScenarioTasks, regression_file,
 };
 use super::{FileLocation, ObservedPool, RegressionCheckOptions, RegressionCheckProgress};
-use crate::audit::pinned::PinnedSymptom;
+use crate::check::pinned::PinnedSymptom;
 use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::run_spec::RunSpec;

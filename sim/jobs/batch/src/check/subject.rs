@@ -10,6 +10,8 @@ use rebound_sim::scenario::programs::{ALL_CLIENTS, OPERATOR};
 use rebound_sim::scenario::{Action, Plan, ScenarioOverride, parse, quoted};
 use rebound_sim::valkey::Behaviour;
 
+use super::kept_tests::{KeptTestFinder, RepeatableTest};
+use super::tasks::RegressionTask;
 use crate::error::Error;
 
 /// A function that adds the command line's programs to a scenario.
@@ -35,6 +37,8 @@ pub struct CheckSubject {
     pub program_groups: BTreeSet<String>,
     /// Adds those programs to a scenario that has their groups.
     pub attach_programs: Option<ProgramAttacher>,
+    /// Repeats the failovers that `test` has saved for those programs.
+    pub find_kept_test: Option<KeptTestFinder>,
     /// The seeds that keeping keeps: for each of `scenarios`, or else wherever they are flagged.
     /// With none, it searches for some.
     pub seeds_to_keep: Vec<u64>,
@@ -61,6 +65,15 @@ impl CheckSubject {
             .iter()
             .find(|(own, _)| name == Path::new(own) && !file.is_file())?;
         parse(text, name).ok().map(Arc::new)
+    }
+
+    /// Returns the test that has saved the scenario of `task`, if it can be repeated.
+    pub(super) fn kept_test(
+        &self,
+        task: &RegressionTask,
+        seed: u64,
+    ) -> Option<Box<dyn RepeatableTest>> {
+        self.find_kept_test?(task, seed)
     }
 
     pub(super) fn has_real_software(&self) -> bool {

@@ -17,7 +17,7 @@ use super::baseline::FurtherSeedCache;
 use super::file::RegressionEntry;
 use super::location::FileLocation;
 use super::subject::CheckSubject;
-use crate::audit::pinned::PinnedSymptom;
+use crate::check::pinned::PinnedSymptom;
 use crate::error::Error;
 use crate::files;
 

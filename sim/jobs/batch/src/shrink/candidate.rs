@@ -101,12 +101,12 @@ pub(super) struct ShrinkSizeLimit {
 }
 
 /// Returns the elements of the array `field` of `object`, or none if it is missing.
-pub(crate) fn list<'v>(object: &'v Value, field: &str) -> &'v [Value] {
+pub fn list<'v>(object: &'v Value, field: &str) -> &'v [Value] {
     object[field].as_array().map_or(&[], Vec::as_slice)
 }
 
 /// Returns the duration that `value` spells, if it is a string such as `"10ms"`.
-pub(crate) fn duration(value: &Value) -> Option<Duration> {
+pub fn duration(value: &Value) -> Option<Duration> {
     Duration::parse(value.as_str()?).ok()
 }
 

@@ -23,11 +23,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub(crate) use candidate::{duration, list};
+pub use candidate::{duration, list};
 pub(crate) use choices::{likely_parts, replay_cost};
 pub(crate) use edits::ChoicesToReset;
 pub use output::text;
-pub(crate) use output::{describe_step, plain_text};
+pub use output::{describe_step, plain_text};
 pub use size::ShrinkSizeMetrics;
 
 use crate::counterfactual::{Counterfactual, unless_refused};

@@ -108,12 +108,12 @@ fn to_sentence(clause: &str) -> String {
 }
 
 /// Describes a timeline step as a clause. `previous` is the step before it, or null.
-pub(crate) fn describe_step(item: &Value, previous: &Value) -> String {
+pub fn describe_step(item: &Value, previous: &Value) -> String {
     step_clause(item, previous, |name| QuotedName(name).to_string())
 }
 
 /// Returns a string without its quotes, and any other value as JSON.
-pub(crate) fn plain_text(value: &Value) -> String {
+pub fn plain_text(value: &Value) -> String {
     value
         .as_str()
         .map_or_else(|| value.to_string(), str::to_owned)

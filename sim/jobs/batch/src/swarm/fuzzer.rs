@@ -95,7 +95,7 @@ impl Fuzzer {
     }
 
     /// Returns the trial of the next seed, for a search that learns from each run at once.
-    pub(crate) fn next_trial(&mut self) -> Option<FaultSearchTrial> {
+    pub fn next_trial(&mut self) -> Option<FaultSearchTrial> {
         self.seeds.next().map(|seed| self.trial_for_seed(seed))
     }
 
@@ -124,7 +124,7 @@ impl Fuzzer {
         }
     }
 
-    pub(crate) fn trial_scenario(&self, trial: &FaultSearchTrial) -> Value {
+    pub fn trial_scenario(&self, trial: &FaultSearchTrial) -> Value {
         self.generator.scenario(&trial.injections)
     }
 

@@ -6,7 +6,7 @@
 //!
 //! # Known differences
 //!
-//! Runs warn of the differences that change verdicts (`src/render/text/summary/model_limits.rs`). A
+//! Runs warn of the differences that change verdicts (`src/core/render/text/summary/model_limits.rs`). A
 //! comparison can also meet these, in which real servers differ from the model:
 //! - The warm-up decides when crons and Sentinel's `INFO` are next due, and has already aged
 //!   Sentinel's links. A restart takes about 30 ms longer, and a cron drifts less.

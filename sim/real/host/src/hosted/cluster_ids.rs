@@ -3,11 +3,11 @@
 //! Rebound writes a node's ID into each new volume, and can read the node's index from such an ID.
 //! `CLUSTER RESET HARD` makes the server draw a random one, which has to be learned.
 
+use rebound_formats::cluster_nodes::ClusterNodesLine;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
 
 use crate::addresses;
-use crate::cluster_nodes::ClusterNodesLine;
 
 /// An ID that a server has drawn itself.
 #[derive(Debug)]

@@ -7,6 +7,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use rebound_sim::scenario::programs::ALL_VARIABLES;
 use rebound_sim::text::register_secret;
 
 use super::{ProgramError, ProgramListener};
@@ -48,9 +49,6 @@ pub struct ProgramCommand {
 }
 
 impl ProgramCommand {
-    /// The name that stands for the whole environment, in `--env` and in reports.
-    pub const ALL_VARIABLES: &'static str = "*";
-
     /// Finds the program that the first of the `arguments` names. It will run in the current
     /// directory, with `variables` and the search paths of the current environment. The values of
     /// `variables` are secrets, which are masked from now on.
@@ -198,7 +196,7 @@ impl ProgramCommand {
         let secrets = self.variables.keys();
         let mut names: Vec<String> = secrets.map(|name| name.display().to_string()).collect();
         if self.inherited.is_some() {
-            names.push(Self::ALL_VARIABLES.to_owned());
+            names.push(ALL_VARIABLES.to_owned());
         }
         names
     }

@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use rebound_engine::Time;
+use rebound_formats::cluster_nodes::ClusterNodesLine;
 use rebound_host::address_of_host;
-use rebound_host::cluster_nodes::ClusterNodesLine;
 use rebound_sim::valkey::{Addr, CommandKind, ExternalRequestId, HashSlot};
 
 use super::TrafficObserver;

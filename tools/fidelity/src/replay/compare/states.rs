@@ -5,7 +5,7 @@
 
 use rebound_conform::agreement::ComparedAspect;
 use rebound_engine::{Duration, Time};
-use rebound_host::info;
+use rebound_formats::info;
 use rebound_sim::valkey::{FailoverState, Role};
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};

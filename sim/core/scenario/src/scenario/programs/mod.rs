@@ -47,6 +47,9 @@ pub const ALL_CLIENTS: &str = "clients";
 /// The target of a program that administers the servers. The scenario need not have such a group.
 pub const OPERATOR: &str = "operator";
 
+/// The name of a variable that stands for the whole environment, as in `--env '*'`.
+pub const ALL_VARIABLES: &str = "*";
+
 /// The variable that holds the servers' password.
 pub const PASSWORD_VARIABLE: &str = "REBOUND_PASSWORD";
 

@@ -4,7 +4,6 @@
 //! They decide whether a difference is chance, and can show one that the kept seed does not.
 
 mod evidence;
-mod of_tests;
 mod record;
 
 use std::cell::OnceCell;
@@ -71,7 +70,7 @@ pub struct KeptHarmChange {
 
 /// The differences between a run and its entry that the verdict and the trace hash do not show.
 #[derive(Clone, Debug, Default)]
-pub(super) struct BaselineComparison {
+pub struct BaselineComparison {
     pub harm: Vec<KeptHarmChange>,
     /// A sentence or two for each difference.
     pub remarks: Vec<String>,
@@ -389,8 +388,8 @@ impl<'a> KeptBaseline<'a> {
     }
 }
 
-const CONFIRMED: &str = "Further runs confirm that.";
-const UNCONFIRMED: &str = "Further runs do not confirm that, so it may be chance.";
+pub const CONFIRMED: &str = "Further runs confirm that.";
+pub const UNCONFIRMED: &str = "Further runs do not confirm that, so it may be chance.";
 
 fn conclusive_checks() -> impl Iterator<Item = CheckId> {
     CheckId::ALL

@@ -64,7 +64,7 @@ pub(super) fn with_any_harm(finding: &FindingIdentity) -> FindingIdentity {
 /// The results that further runs had when a seed was kept. They tell a change from chance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct FurtherRuns {
+pub struct FurtherRuns {
     /// The number of seeds that ran. They directly follow the kept one.
     pub seeds: u64,
     /// True if the entry's schedule ran after them.

@@ -6,14 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{CheckId, Harm, Owner, RunReport};
 use rebound_sim::trace::NoTrace;
+use rebound_trial::paired::{is_conclusive, rules_out};
 
 use super::target::SeedRetest;
-use crate::audit::pinned::PinnedSymptom;
+use crate::check::RepeatableTest;
 use crate::check::execute::is_excused;
+use crate::check::pinned::PinnedSymptom;
 use crate::error::Error;
-use crate::program_test::KeptTest;
 use crate::run_spec::RunSpec;
-use rebound_trial::paired::{is_conclusive, rules_out};
 
 /// The fate of one finding in a retest.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -99,8 +99,8 @@ impl SeedRetest<'_> {
                 reason.clone(),
             ));
         }
-        if let Some(test) = KeptTest::of(&self.task.plan, self.task.version, self.seed) {
-            return self.repeat_test(&test);
+        if let Some(test) = &self.test {
+            return self.repeat_test(&**test);
         }
 
         let runs = match self.run_seed_and_schedule(&self.task.run_spec(self.seed)) {
@@ -285,9 +285,9 @@ impl SeedRetest<'_> {
     }
 
     /// Repeats a failover that `test` has saved. Its rules, not a run's checks, name the findings.
-    fn repeat_test(&self, test: &KeptTest) -> Result<RetestEvidence, Error> {
+    fn repeat_test(&self, test: &dyn RepeatableTest) -> Result<RetestEvidence, Error> {
         let kept = self.kept_names();
-        let judged = self.task.judge_kept_test(test, self.entry, None)?;
+        let judged = test.judge(&self.task, self.entry, None)?;
         let Some(result) = judged.kept.and_then(|entry| entry.test) else {
             return Ok(RetestEvidence::not_judged(kept, judged.result.item.found));
         };

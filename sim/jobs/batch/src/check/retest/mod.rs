@@ -13,7 +13,7 @@ use super::file::{RegressionEntry, RegressionFile};
 use super::report::CheckReport;
 use super::tasks::{self, PinnedTask, RegressionTaskKind, regression_file};
 use super::{
-    KeptSeedChanges, ObservedPool, RegressionCheckError, RegressionCheckOptions,
+    CheckSubject, KeptSeedChanges, ObservedPool, RegressionCheckError, RegressionCheckOptions,
     RegressionCheckProgress, RegressionCheckResults,
 };
 use crate::error::Error;
@@ -95,7 +95,10 @@ fn judge_as_kept(
         if entry.has_real_software() {
             return Ok(None);
         }
-        Ok(pinned.task.judge_entry(seed, entry, file, None)?.change)
+        Ok(pinned
+            .task
+            .judge_entry(seed, entry, file, &CheckSubject::default())?
+            .change)
     })
 }
 

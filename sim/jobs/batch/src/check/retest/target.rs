@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use rebound_sim::scenario::shell_word;
 
+use crate::check::RepeatableTest;
 use crate::check::file::RegressionEntry;
 use crate::check::subject::CheckSubject;
 use crate::check::tasks::{RegressionTask, RegressionTaskKind};
 use crate::error::Error;
-use crate::program_test::KeptTest;
 use crate::run_spec::RunSpec;
 
 /// A kept seed, prepared for the software under test.
@@ -17,6 +17,8 @@ pub(super) struct SeedRetest<'a> {
     pub seed: u64,
     /// The seed's scenario with the overrides and programs, under the behaviour to test.
     pub task: RegressionTask,
+    /// The test that has saved the scenario, if the task can repeat it.
+    pub test: Option<Box<dyn RepeatableTest>>,
     /// The task as it was kept.
     pub kept: RegressionTask,
     /// The run as it was kept. Only the model can repeat that, since old builds are not at hand.
@@ -69,18 +71,20 @@ impl<'a> SeedRetest<'a> {
         }
 
         let control = (!entry.has_real_software()).then(|| kept.run_spec(seed));
+        let task = RegressionTask {
+            plan,
+            version,
+            // A retest expects no finding, so the explanation of a failure may choose among all.
+            what: RegressionTaskKind::Seed(seed, Vec::new()),
+            ..kept.clone()
+        };
         Ok(SeedRetest {
             entry,
             seed,
             control,
             obstacle,
-            task: RegressionTask {
-                plan,
-                version,
-                // A retest expects no finding, so the explanation of a failure may choose among all.
-                what: RegressionTaskKind::Seed(seed, Vec::new()),
-                ..kept.clone()
-            },
+            test: subject.kept_test(&task, seed),
+            task,
             kept,
         })
     }
@@ -89,7 +93,7 @@ impl<'a> SeedRetest<'a> {
     pub(crate) fn wider_command(&self) -> String {
         let plan = &self.task.plan;
         let tested = self.task.version;
-        if let Some(test) = KeptTest::of(plan, tested, self.seed) {
+        if let Some(test) = &self.test {
             return test.command();
         }
 

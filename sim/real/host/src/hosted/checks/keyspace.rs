@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use rebound_formats::info;
 use rebound_sim::inspection::KeyDifference;
 use rebound_sim::results::FindingDetail;
 use rebound_sim::scenario::quoted;
 
 use super::values::{Expiry, ValueParts};
-use crate::info;
 use crate::reply::{Resp, field};
 
 /// A command as its words.

@@ -48,8 +48,8 @@ use super::launch::{RealServerInstance, RealServers, StartedProcess, owning_serv
 use super::observe::status::NodeStatus;
 use super::observe::{ObserverQuery, Observers, ProcessObserver};
 use super::relay::{Delivery, OperatorCommand, Relay};
-use crate::info;
 use crate::reply::Resp;
+use rebound_formats::info;
 
 /// Returns whether a primary that loses a slot loses its writes too. No tracker sees the keys
 /// that an atomic migration or a raw command moves or removes first.

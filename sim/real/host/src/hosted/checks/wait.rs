@@ -9,6 +9,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use rebound_engine::Time;
+use rebound_formats::info;
 use rebound_sim::inspection::WaitReply;
 use rebound_sim::real::{Context, Effect, FinalNodeState};
 use rebound_sim::scenario::{Plan, quoted};
@@ -17,7 +18,6 @@ use rebound_sim::valkey::NodeId;
 use crate::hosted::launch::RealServers;
 use crate::hosted::observe::{ObserverQuery, Observers, ProcessObserver};
 use crate::hosted::relay::OperatorCommand;
-use crate::info;
 use crate::reply::Resp;
 
 /// The meaning of a command for `WAIT`.

@@ -3,6 +3,7 @@
 //! A node that restarts from a wrong file gives its replicas the same wrong data, so no comparison
 //! between nodes can find a defect in writing, rewriting or truncating the file.
 
+use rebound_formats::info;
 use rebound_sim::real::{Context, Effect, ServerError};
 use rebound_sim::results::Cause;
 use rebound_sim::valkey::NodeId;
@@ -11,7 +12,6 @@ use super::node::{Answer, InspectedNode};
 use crate::hosted::checks::keyspace::{KeyspaceSnapshot, to_query};
 use crate::hosted::deployment::RealServerDeployment;
 use crate::hosted::launch::config::reloads_aof;
-use crate::info;
 use crate::reply::Resp;
 
 /// The fields of `INFO persistence` of a node whose file is complete.

@@ -4,13 +4,13 @@
 
 use std::collections::BTreeMap;
 
+use rebound_formats::cluster_nodes::ClusterNodesLine;
 use rebound_sim::inspection::SlotContradiction;
 use rebound_sim::results::{Cause, FindingDetail};
 use rebound_sim::scenario::{Action, ActionTarget, Plan, RawCommand, quoted};
 use rebound_sim::valkey::{CommandKind, HashSlot, NodeId};
 
 use crate::addresses;
-use crate::cluster_nodes::ClusterNodesLine;
 use crate::hosted::checks::keyspace::KeyspaceSnapshot;
 use crate::hosted::observe::status::NodeStatus;
 

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
 use std::time::SystemTime;
 
 use rebound_engine::{Duration, Time};
+use rebound_formats::script_folder::ScriptFolder;
 use rebound_kernel::traced::TracedKernel;
 use rebound_kernel::{
     EmulatedKernel, EmulatedKernelOptions, FileId, KernelError, KernelOutput, OpenFileTable,
@@ -31,7 +32,6 @@ use super::setting_table;
 use crate::build_release::release_of;
 use crate::coverage::WatchedLines;
 use crate::program::{binary_hash, find_server};
-use crate::script_folder::ScriptFolder;
 use crate::{DebuggerAttachPoint, NodeScript, ServerBinarySelection};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.

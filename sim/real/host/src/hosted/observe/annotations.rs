@@ -1,12 +1,12 @@
 //! The facts in a log or a node table for which the trace has no event.
 
 use rebound_engine::{Duration, Time};
+use rebound_formats::cluster_nodes::ClusterNodesLine;
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::Annotation;
 
 use crate::addresses;
-use crate::cluster_nodes::ClusterNodesLine;
 use crate::hosted::cluster_ids::ClusterIds;
 
 /// Parts of log lines that give the reason for a refusal.

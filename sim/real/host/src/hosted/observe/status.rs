@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use rebound_formats::cluster_nodes::ClusterNodesLine;
+use rebound_formats::info;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{
     Addr, AddressBook, AdvertisedSlotsAndEpoch, HASH_SLOTS, HashSlot, NodeId, ReplicationStatus,
 };
 
 use crate::addresses;
-use crate::cluster_nodes::ClusterNodesLine;
 use crate::hosted::cluster_ids::ClusterIds;
-use crate::info;
 use crate::reply::Resp;
 
 /// Returns the commands whose replies make up a [`NodeStatus`]. Redis 6.2 takes one section at a time.

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use rebound_formats::info;
 use rebound_sim::valkey::{Command, FailoverState, ReplicationStatus};
 
 use super::client_connection::ServerSideClientConnection;
-use crate::info;
 
 /// The blocked clients of a node that are not the scenario's.
 #[derive(Copy, Clone, Debug)]

@@ -1,6 +1,7 @@
 //! The commands of a `reshard` step in RESP, spelled as `valkey-cli` 9.1.0 spells them, and the
 //! decoding of their replies.
 
+use rebound_formats::cluster_nodes::ClusterNodesLine;
 use rebound_sim::real::reshard::{
     ClusterNodesEntry, ClusterNodesView, KEYS_PER_MIGRATE, MIGRATE_TIMEOUT_MS, ReshardReply,
     ReshardRequest,
@@ -11,7 +12,6 @@ use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{HashSlot, NodeId, SetSlot, SlotRange};
 
 use super::operator::{OperatorCommand, to_printable_line};
-use crate::cluster_nodes::ClusterNodesLine;
 use crate::hosted::cluster_ids::ClusterIds;
 use crate::reply::Resp;
 

@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use rebound_formats::script_folder::{POD_IP_REFERENCE, ScriptContainer};
 use rebound_kernel::container::ContainerView;
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::InstanceId;
@@ -12,7 +13,6 @@ use super::process::ScriptHost;
 use crate::hosted::launch::{RealServerInstance, RealServers};
 use crate::program::find;
 use crate::programs::{ProgramCommand, ProgramMachineOptions};
-use crate::script_folder::{POD_IP_REFERENCE, ScriptContainer};
 
 /// Returns the machine for a script of the node at `index`. Its clock is that of the kernels.
 pub(super) fn machine_options(

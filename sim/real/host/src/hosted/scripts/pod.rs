@@ -3,6 +3,9 @@
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
+use rebound_formats::script_folder::{
+    ScriptContainerRole, ScriptFolder, ScriptPod, VolumeLifetime,
+};
 use rebound_sim::real::{Context, ServerError};
 use rebound_sim::scenario::{Plan, quoted};
 
@@ -10,7 +13,6 @@ use super::pod_files::PodFiles;
 use super::process::ScriptPhase;
 use crate::hosted::launch::run_files::write_error;
 use crate::hosted::launch::{RealServers, StartMethod};
-use crate::script_folder::{ScriptContainerRole, ScriptFolder, ScriptPod, VolumeLifetime};
 
 /// A container's command, or one of its hooks.
 pub(super) struct ContainerCommand {

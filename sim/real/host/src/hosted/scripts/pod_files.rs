@@ -6,13 +6,12 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_kernel::container::VolumeBinding;
-use rebound_kernel::directory::{create_subdirectories, require_no_symlinks};
-
-use crate::script_folder::{
+use rebound_formats::script_folder::{
     IMAGE_DIRECTORY, ScriptFolder, ScriptFolderEntry, ScriptMount, ScriptMountSource,
     VOLUMES_DIRECTORY,
 };
+use rebound_kernel::container::VolumeBinding;
+use rebound_kernel::directory::{create_subdirectories, require_no_symlinks};
 
 const POD_VOLUMES: &str = "volumes";
 const PERSISTENT_VOLUMES: &str = "persistent";

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddrV4;
 
 use rebound_engine::Time;
+use rebound_formats::script_folder::IMAGE_DIRECTORY;
 use rebound_kernel::FileId;
 use rebound_net::ConnectFailure;
 use rebound_sim::real::{Context, Effect, Input};
@@ -14,11 +15,9 @@ use rebound_sim::sentinel;
 use super::missing_files::missing_name;
 use crate::addresses;
 use crate::hosted::launch::{RealServers, RunClock};
-use crate::hosted::observe::Observers;
-use crate::hosted::observe::annotations;
+use crate::hosted::observe::{Observers, annotations};
 use crate::hosted::relay::Relay;
 use crate::programs::{ProgramError, ProgramExit, ProgramMachine, ProgramOutput, ProgramSocket};
-use crate::script_folder::IMAGE_DIRECTORY;
 
 /// The parts of a deployment that a script of the node at `index` uses.
 pub(crate) struct ScriptHost<'a> {

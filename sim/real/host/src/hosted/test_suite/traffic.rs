@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::Time;
+use rebound_formats::info;
 use rebound_kernel::FileId;
 use rebound_kernel::traced::{ProcessChange, SubstituteEvent};
 use rebound_sim::results::Cause;
@@ -18,7 +19,6 @@ use crate::hosted::checks::exchanges::internal_error;
 use crate::hosted::checks::streams::{ReplicationStreamReader, granted_replication_id};
 use crate::hosted::launch::command_table::ServerCommandTable;
 use crate::hosted::launch::{crash_report, sanitizer};
-use crate::info;
 use crate::reply::Resp;
 use crate::server_log::LogLine;
 

@@ -1,9 +1,9 @@
 //! Decides which renames a server must make durable.
 
+use rebound_formats::cluster_nodes::{ClusterNodesLine, SavedVariables};
 use rebound_kernel::RenamedFile;
 
 use super::settings::PersistenceSettings;
-use crate::cluster_nodes::{ClusterNodesLine, SavedVariables};
 
 /// Returns whether the server must sync the file before this rename, and its directory after it.
 ///

@@ -5,8 +5,9 @@
 
 use std::collections::BTreeMap;
 
+use rebound_formats::cluster_nodes::{ClusterNodesLine, SavedVariables};
+
 use super::bus::{ClusterNodeName, SlotBitmap};
-use crate::cluster_nodes::{ClusterNodesLine, SavedVariables};
 
 /// A node as the file describes it.
 #[derive(Clone, Debug)]

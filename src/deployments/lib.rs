@@ -1,0 +1,33 @@
+//! The part of the command line for deployments: `drill` and `init`.
+
+mod drill;
+mod init;
+mod progress;
+
+use rebound_cli::commands::schema::SchemaName;
+use rebound_cli::parts::{Part, PartCommand, PartName};
+use schemars::{Schema, schema_for};
+
+/// The part for deployments.
+pub struct Deployments;
+
+impl Part for Deployments {
+    fn name(&self) -> PartName {
+        PartName::Deployments
+    }
+
+    fn commands(&self) -> Vec<PartCommand> {
+        vec![
+            PartCommand::new("drill", drill::run),
+            PartCommand::new("init", init::run),
+        ]
+    }
+
+    fn schema(&self, format: SchemaName) -> Option<Schema> {
+        (format == SchemaName::Init).then(|| schema_for!(drill::InitReport))
+    }
+
+    fn is_deployment_file(&self, text: &str) -> bool {
+        rebound_import::files::is_deployment_file(text)
+    }
+}

@@ -1,0 +1,4 @@
+//! The charts of audits and benchmarks.
+
+pub mod builds;
+pub mod phase_bars;

@@ -1,0 +1,4 @@
+//! The pages of benchmarks and tests.
+
+pub mod benchmark;
+pub mod suite;
