@@ -76,7 +76,7 @@ pub fn sarif_messages(value: &Value) -> Vec<String> {
     match value {
         Value::Object(fields) => fields.iter().flat_map(of_field).collect(),
         Value::Array(items) => items.iter().flat_map(sarif_messages).collect(),
-        _ => Vec::new(),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => Vec::new(),
     }
 }
 

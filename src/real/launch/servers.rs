@@ -25,14 +25,12 @@ pub fn probe(
     group: usize,
     watched_lines: &[Arc<WatchedLines>],
 ) -> Result<Vec<&'static Behaviour>, Failure> {
+    let servers = arguments.servers.iter();
     let (overrides, defaults): (Vec<_>, Vec<_>) =
-        arguments
-            .servers
-            .iter()
-            .partition_map(|argument| match split_override(argument) {
-                Some(node_override) => Either::Left(node_override),
-                None => Either::Right(argument),
-            });
+        servers.partition_map(|argument| match split_override(argument) {
+            Some(node_override) => Either::Left(node_override),
+            None => Either::Right(argument),
+        });
     if let ([], [(node, _), ..]) = (&defaults[..], &overrides[..]) {
         return Err(Failure::usage(format!(
             "--server {node}=… names the binary of one node: add --server PATH for the others. To \

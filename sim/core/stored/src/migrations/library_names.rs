@@ -54,9 +54,11 @@ pub fn rename_libraries(document: &mut Value, new_name: fn(&str) -> Option<&'sta
         let Some(current) = library_of(group).and_then(new_name) else {
             continue;
         };
-        match &mut group["library"] {
-            Value::Object(library) => library["preset"] = current.into(),
-            library => *library = current.into(),
+        let library = &mut group["library"];
+        if library.is_object() {
+            library["preset"] = current.into();
+        } else {
+            *library = current.into();
         }
     }
 }
