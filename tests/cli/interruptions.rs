@@ -69,10 +69,16 @@ expect: [{findings: [bounce], verdict: flagged}]
 /// of `timeout -s INT`.
 #[cfg(target_os = "linux")]
 fn interrupt_when_busy(lab: &Lab, command: &str) -> crate::program::Ended {
+    // A comparison has no result before one seed has finished in all of its rows.
+    let pause = if command.starts_with("compare") {
+        2.0
+    } else {
+        0.05
+    };
     lab.shell(&format!(
         "rebound {command} -j 1 & \
          until [ $(ls /proc/$!/task | wc -l) -ge 3 ] || ! kill -0 $!; do sleep 0.01; done; \
-         sleep 0.05; kill -INT $!; sleep 0.01; kill -INT $!; wait $!"
+         sleep {pause}; kill -INT $!; sleep 0.01; kill -INT $!; wait $!"
     ))
 }
 
@@ -84,9 +90,9 @@ fn every_command_with_many_runs_prints_its_results_so_far() {
     let cases = [
         ("bisect f.yaml", 1, "bounce"),
         (
-            "check f.yaml --seeds-per-scenario 1000000",
+            "check f.yaml --passed --seeds-per-scenario 1000000",
             3,
-            "runs flagged",
+            "every run flagged",
         ),
         ("cause f.yaml", 3, "root cause of bounce"),
         ("mutate f.yaml --seeds 0..1", 3, "0 detected"),
