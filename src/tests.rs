@@ -8,7 +8,8 @@ use itertools::Itertools;
 use rebound_cli::arguments::paths::{CommandPaths, PathRole, role};
 use rebound_cli::exit::Exit;
 use rebound_cli::help::{GROUPS, TASKS, render_examples};
-use rebound_cli::parts::{self, PartName};
+use rebound_cli::hook::PartName;
+use rebound_cli::parts;
 
 fn command_line() -> Command {
     parts::install(crate::BUILD);

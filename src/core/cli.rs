@@ -19,11 +19,12 @@ use crate::commands::{
     scenarios, schema, shrink, sweep, versions,
 };
 use crate::exit::{Exit, Failure};
+use crate::hook::PartName;
 use crate::output::{
     ColorMode, GlobalOptions, MESSAGE_COLOR, Output, OutputFormat, ignore_broken_pipe,
     print_failure, print_usage_error,
 };
-use crate::parts::{self, PartName};
+use crate::parts;
 
 /// The text of `--version`. A release is a commit, so the package's version alone says little.
 static VERSION: LazyLock<String> = LazyLock::new(|| {
@@ -113,11 +114,12 @@ pub enum CliCommand {
 impl Cli {
     /// Checks that this build has the subcommand.
     pub fn check_is_built(&self) -> Result<(), Failure> {
-        match PartName::of_command(&self.command_name) {
-            Some(part) => part
-                .require(&format!("`rebound {}`", self.command_name))
-                .map(drop),
-            None => Ok(()),
+        let name = &self.command_name;
+        match PartName::of_command(name) {
+            Some(part) if parts::command(name).is_none() => {
+                Err(part.missing_for(&format!("`rebound {name}`")))
+            }
+            Some(_) | None => Ok(()),
         }
     }
 

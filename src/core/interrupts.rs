@@ -12,8 +12,12 @@ use signal_hook::iterator::Signals;
 use signal_hook::low_level::emulate_default_handler;
 
 use crate::exit::Failure;
+use crate::hook::{Hook, PartName};
 use crate::output::print_message;
-use crate::{parts, writer};
+use crate::writer;
+
+/// Removes the private directories of all runs, before the process exits at a signal.
+pub static REMOVE_RUN_DIRECTORIES: Hook<fn()> = Hook::new(PartName::Real);
 
 static INSTALLED: AtomicBool = AtomicBool::new(false);
 static INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -97,8 +101,8 @@ fn is_ignored(signal: i32) -> Option<bool> {
 }
 
 fn remove_run_directories() {
-    if let Some(real) = parts::real_processes() {
-        real.remove_run_directories();
+    if let Some(remove) = REMOVE_RUN_DIRECTORIES.get() {
+        remove();
     }
 }
 

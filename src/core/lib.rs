@@ -9,6 +9,7 @@ pub mod commands;
 pub mod exit;
 pub mod help;
 mod hints;
+pub mod hook;
 pub mod interrupts;
 pub mod library;
 pub mod output;
@@ -106,7 +107,7 @@ fn dispatch(cli: &Cli, out: &mut Output) -> Result<Exit, Failure> {
         CliCommand::Scenarios(arguments) => commands::scenarios::run(arguments, out),
         CliCommand::Versions(arguments) => commands::versions::run(arguments, out),
         CliCommand::Libraries(arguments) => commands::libraries::run(arguments, out),
-        CliCommand::Schema(arguments) => commands::schema::run(arguments, out),
+        CliCommand::Schema(arguments) => commands::schema::run(arguments, parts::schema, out),
         CliCommand::Completions(arguments) => {
             commands::completions::run(arguments, cli::command(), out)
         }

@@ -5,7 +5,9 @@ mod init;
 mod progress;
 
 use rebound_cli::commands::schema::SchemaName;
-use rebound_cli::parts::{Part, PartCommand, PartName};
+use rebound_cli::hook::PartName;
+use rebound_cli::parts::{Part, PartCommand};
+use rebound_cli::writer::IS_DEPLOYMENT_FILE;
 use schemars::{Schema, schema_for};
 
 /// The part for deployments.
@@ -27,7 +29,7 @@ impl Part for Deployments {
         (format == SchemaName::Init).then(|| schema_for!(drill::InitReport))
     }
 
-    fn is_deployment_file(&self, text: &str) -> bool {
-        rebound_import::files::is_deployment_file(text)
+    fn provide_hooks(&self) {
+        IS_DEPLOYMENT_FILE.provide(rebound_import::files::is_deployment_file);
     }
 }

@@ -13,11 +13,16 @@ mod session;
 
 use std::process::ExitCode;
 
+use rebound_cli::arguments::real::REAL_INPUTS;
+use rebound_cli::commands::real::REAL_JOBS;
 use rebound_cli::commands::schema::SchemaName;
+use rebound_cli::hook::PartName;
+use rebound_cli::interrupts::REMOVE_RUN_DIRECTORIES;
 use rebound_cli::output::print_message;
-use rebound_cli::parts::{Part, PartCommand, PartName, RealProcesses};
+use rebound_cli::parts::{Part, PartCommand};
+use rebound_cli::render::hazard::FIND_HAZARD;
 use rebound_conform::report::ConformReport;
-use rebound_real_jobs::audit::AuditReport;
+use rebound_real_jobs::audit::{AuditReport, recognize_hazard};
 use rebound_real_jobs::benchmark::BenchmarkReport;
 use rebound_real_jobs::program_test::{OnRequestReport, TestReport};
 use rebound_serve::{ClientRecordingFile, ServerAddresses};
@@ -61,8 +66,11 @@ impl Part for Real {
         })
     }
 
-    fn real_processes(&self) -> Option<&dyn RealProcesses> {
-        Some(self)
+    fn provide_hooks(&self) {
+        REAL_INPUTS.provide(&Real);
+        REAL_JOBS.provide(&Real);
+        FIND_HAZARD.provide(recognize_hazard);
+        REMOVE_RUN_DIRECTORIES.provide(rebound_host::remove_run_directories_before_exit);
     }
 }
 

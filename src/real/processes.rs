@@ -1,4 +1,4 @@
-//! The core's interface to real servers and programs.
+//! The core's interfaces to real servers and programs.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -6,16 +6,16 @@ use std::sync::Arc;
 use rebound_batch::check::KeptTestFinder;
 use rebound_batch::stored::RealJob;
 use rebound_batch::verify::RunSpec;
+use rebound_cli::arguments::real::RealInputs;
 use rebound_cli::arguments::{ProgramArguments, RealServerArguments};
+use rebound_cli::commands::real::{RealJobs, SavedTestResult};
 use rebound_cli::commands::{compare, merge};
 use rebound_cli::exit::{Exit, Failure};
 use rebound_cli::output::Output;
-use rebound_cli::parts::{RealProcesses, SavedTestResult};
 use rebound_cli::render::ci::CiReport;
 use rebound_cli::render::report::PartDocument;
 use rebound_host::programs::ProgramCommand;
-use rebound_real_jobs::{audit, program_test, stored};
-use rebound_sim::results::RunReport;
+use rebound_real_jobs::{program_test, stored};
 use rebound_sim::scenario::programs::ProgramLauncher;
 use rebound_sim::valkey::Behaviour;
 
@@ -23,7 +23,7 @@ use crate::documents::RealDocument;
 use crate::render::text::on_request::replayed_result;
 use crate::{Real, commands, launch, saved_runs, session};
 
-impl RealProcesses for Real {
+impl RealInputs for Real {
     fn servers(
         &self,
         arguments: &RealServerArguments,
@@ -40,32 +40,8 @@ impl RealProcesses for Real {
         ProgramCommand::resolve(vec![word.into()], Vec::new()).is_ok()
     }
 
-    fn remove_run_directories(&self) {
-        rebound_host::remove_run_directories_before_exit();
-    }
-
     fn read_session(&self, path: &Path) -> Result<RunSpec, Failure> {
         session::read(path)
-    }
-
-    fn recognize_hazard(
-        &self,
-        case: &RunSpec,
-        report: &RunReport,
-    ) -> Result<Option<&'static str>, Failure> {
-        Ok(audit::recognize_hazard(case, report)?)
-    }
-
-    fn kept_test_finder(&self) -> KeptTestFinder {
-        program_test::find_kept_test
-    }
-
-    fn judge_saved_test(&self, case: &RunSpec) -> Result<Option<SavedTestResult>, Failure> {
-        let report = program_test::judge_saved_run(case)?;
-        Ok(report.map(|report| SavedTestResult {
-            verdict: report.verdict,
-            text: replayed_result(&report),
-        }))
     }
 
     fn compare_with_saved_run(
@@ -86,6 +62,20 @@ impl RealProcesses for Real {
         path: &Path,
     ) -> Result<Box<dyn PartDocument>, Failure> {
         Ok(Box::new(RealDocument(stored::inspect(job, path)?)))
+    }
+}
+
+impl RealJobs for Real {
+    fn kept_test_finder(&self) -> KeptTestFinder {
+        program_test::find_kept_test
+    }
+
+    fn judge_saved_test(&self, case: &RunSpec) -> Result<Option<SavedTestResult>, Failure> {
+        let report = program_test::judge_saved_run(case)?;
+        Ok(report.map(|report| SavedTestResult {
+            verdict: report.verdict,
+            text: replayed_result(&report),
+        }))
     }
 
     fn merge(

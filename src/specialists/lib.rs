@@ -8,7 +8,8 @@ mod tui;
 mod viewer;
 
 use rebound_cli::commands::schema::SchemaName;
-use rebound_cli::parts::{Part, PartCommand, PartName};
+use rebound_cli::hook::PartName;
+use rebound_cli::parts::{Part, PartCommand};
 use rebound_explore::ExploreReport;
 use rebound_mutate::MutateReport;
 use schemars::{Schema, schema_for};

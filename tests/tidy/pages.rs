@@ -105,7 +105,7 @@ fn a_scenario_without_a_row_and_a_row_without_a_scenario_are_seen() {
 
 #[test]
 fn each_hazard_that_an_audit_names_is_on_the_findings_page() {
-    let source = crate::repository::read("sim/jobs/batch/src/audit/hazards/mod.rs");
+    let source = crate::repository::read("sim/real/jobs/src/audit/hazards/mod.rs");
     let page = crate::repository::read("reports/hazards.md");
     let titles = source.split(" title: \"").skip(1);
     let titles: Vec<&str> = titles.filter_map(|rest| rest.split('"').next()).collect();

@@ -31,7 +31,7 @@ fn direct_writes(source: &Source) -> Vec<Complaint> {
 fn commands_use_the_writer() {
     let mut files = sources("rs");
     files.retain(|file| file.path.starts_with("src/") && !EXEMPT.contains(&&*file.path));
-    files.retain(|file| !file.path.contains("/tests"));
+    files.retain(|file| !file.path.contains("/tests") && !file.path.ends_with("/build.rs"));
     assert_none(files.iter().flat_map(direct_writes).collect());
 }
 

@@ -13,10 +13,11 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 use strum::IntoEnumIterator;
 
+use crate::arguments::real::REAL_INPUTS;
 use crate::arguments::stored::{find_scenario, warn_if_other_model};
 use crate::arguments::{session, stdin};
 use crate::exit::Failure;
-use crate::parts::{self, PartName};
+use crate::hook::PartName;
 use crate::render::report::run::RunPageData;
 use crate::render::report::{ReportDocument, ReportPageKind, SweepWithFix};
 
@@ -61,7 +62,7 @@ pub fn read_input(path: &Path, expected: &str) -> Result<ReportInput, Failure> {
             }
             ReportFromCheckpoints::Comparison(report) => ReportDocument::Compare(report),
             ReportFromCheckpoints::Unread(job) => {
-                let real = parts::require_real_processes(&name)?;
+                let real = REAL_INPUTS.require(&name)?;
                 ReportDocument::OfPart(real.inspect_checkpoint(job, path)?)
             }
         })
@@ -274,7 +275,7 @@ fn parse(text: &str, kind: ReportPageKind) -> Result<ReportDocument, String> {
 }
 
 fn parse_real(text: &str, job: RealJob) -> Result<ReportDocument, String> {
-    let real = parts::real_processes().ok_or_else(|| PartName::Real.absence())?;
+    let real = REAL_INPUTS.get().ok_or_else(|| PartName::Real.absence())?;
     real.parse_report(job, text).map(ReportDocument::OfPart)
 }
 

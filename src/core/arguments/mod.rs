@@ -15,6 +15,7 @@ mod owners;
 pub mod paths;
 pub mod platform;
 mod programs;
+pub mod real;
 mod run;
 mod scripts;
 mod seeds;

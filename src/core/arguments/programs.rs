@@ -12,11 +12,12 @@ use rebound_sim::scenario::programs::{
 use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, quoted};
 
 use super::architecture::is_other_build;
+use super::real::REAL_INPUTS;
 use super::variables::ScriptVariableArguments;
 use super::{ScenarioSource, one_of};
 use crate::exit::Failure;
+use crate::interrupts;
 use crate::output::print_warning;
-use crate::{interrupts, parts};
 
 pub(super) const HEADING: &str = "Your programs";
 
@@ -202,7 +203,7 @@ impl ProgramArguments {
     fn resolve(&self) -> Result<Arc<dyn ProgramLauncher>, Failure> {
         match &self.resolver {
             Some(resolver) => resolver(self),
-            None => parts::require_real_processes("a program")?.programs(self),
+            None => REAL_INPUTS.require("a program")?.programs(self),
         }
     }
 
@@ -225,7 +226,7 @@ pub fn is_input_file(word: &str) -> bool {
     let extension = Path::new(word).extension().and_then(OsStr::to_str);
     extension.is_some_and(|extension| SCENARIO_EXTENSIONS.contains(&extension))
         || (ScenarioSource::resolve(Path::new(word)).is_ok()
-            && !parts::real_processes().is_some_and(|real| real.is_program(word)))
+            && !REAL_INPUTS.get().is_some_and(|real| real.is_program(word)))
 }
 
 fn split_target(argument: &str) -> Result<(&str, &str), Failure> {

@@ -12,12 +12,12 @@ use rebound_sim::valkey::{Architecture, Behaviour};
 
 use super::architecture::warn_if_foreign;
 use super::load::version_named;
+use super::real::REAL_INPUTS;
 use super::{
     ModelOrServerArguments, OverrideArguments, ProgramArguments, TraceHashArgument, session,
 };
 use crate::exit::Failure;
 use crate::output::print_message;
-use crate::parts;
 
 /// `--version` and `--set`, for commands that cannot run real servers.
 #[derive(Args, Clone)]
@@ -113,8 +113,9 @@ impl RunArguments {
     /// printed replay commands do.
     fn load_session(&self, seed: Option<u64>) -> Result<RunSpec, Failure> {
         let version = self.version.find()?;
-        let case =
-            parts::require_real_processes("a recorded session")?.read_session(&self.scenario)?;
+        let case = REAL_INPUTS
+            .require("a recorded session")?
+            .read_session(&self.scenario)?;
 
         if seed.is_some_and(|seed| seed != case.seed) {
             session::reject(&case, &format!("a seed other than {}", case.seed))?;

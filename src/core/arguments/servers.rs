@@ -11,9 +11,9 @@ use rebound_sim::valkey::Behaviour;
 
 use super::OverrideArguments;
 use super::load::{load, version_named};
+use super::real::REAL_INPUTS;
 use super::scripts::ScriptArguments;
 use crate::exit::Failure;
-use crate::parts;
 
 /// Real server binaries.
 #[derive(Args, Clone, Default)]
@@ -81,7 +81,7 @@ impl RealServerArguments {
     pub fn installed(name: &str) -> Result<Option<&'static Behaviour>, Failure> {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let is_in_path = std::env::split_paths(&path).any(|folder| folder.join(name).is_file());
-        if !is_in_path || parts::real_processes().is_none() {
+        if !is_in_path || REAL_INPUTS.get().is_none() {
             return Ok(None);
         }
         RealServerArguments {
@@ -137,7 +137,7 @@ impl RealServerArguments {
             return Ok(Vec::new());
         }
 
-        let versions = parts::require_real_processes("--server")?.servers(self, group)?;
+        let versions = REAL_INPUTS.require("--server")?.servers(self, group)?;
         Ok(cache.get_or_init(|| versions).clone())
     }
 

@@ -4,8 +4,8 @@ use clap::Args;
 use rebound_batch::verify::RunSpec;
 
 use super::architecture::split_hash;
+use super::real::REAL_INPUTS;
 use crate::exit::Failure;
-use crate::parts;
 
 /// The run that a command is meant to repeat.
 #[derive(Args, Clone, Default)]
@@ -43,7 +43,7 @@ impl TraceHashArgument {
         if !self.is_given() && case.plan.programs().is_none() {
             return Ok(None);
         }
-        let real = parts::require_real_processes("--trace-hash")?;
+        let real = REAL_INPUTS.require("--trace-hash")?;
         real.compare_with_saved_run(case, self.trace_hash.as_deref())
     }
 }

@@ -12,10 +12,10 @@ use crate::arguments::ci::CiArguments;
 use crate::arguments::stored::{find_scenario, warn_if_other_model};
 use crate::arguments::{AcceptArgument, AdviceArgument, FailOnArgument};
 use crate::commands::compare::TableFormatArgument;
+use crate::commands::real::REAL_JOBS;
 use crate::commands::sweep::FinishedSweep;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::parts;
 use crate::render::ci::CiReport;
 
 /// The error for `--accept` with the shards of another job.
@@ -61,10 +61,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     // The order of the arms matters: each guard rejects an option for all the kinds below it.
     let outcome = match merged {
         Err(failure) => Err(failure),
-        Ok((ReportFromCheckpoints::Unread(job), shards)) => {
-            parts::require_real_processes(&shards[0].display().to_string())
-                .and_then(|real| real.merge(job, &shards, arguments, &mut ci_report, out))
-        }
+        Ok((ReportFromCheckpoints::Unread(job), shards)) => REAL_JOBS
+            .require(&shards[0].display().to_string())
+            .and_then(|real| real.merge(job, &shards, arguments, &mut ci_report, out)),
         Ok(_) if arguments.accept.is_given() => Err(Failure::usage(MISPLACED_ACCEPT)),
         Ok(_) if arguments.keep.is_some() => Err(Failure::usage(
             "--keep is for the shards of an audit: the other jobs have no scenarios to save",

@@ -8,6 +8,7 @@ pub mod completions;
 pub mod libraries;
 pub mod man;
 pub mod merge;
+pub mod real;
 pub mod replay;
 pub mod replay_files;
 pub mod report;

@@ -6,14 +6,14 @@ use rebound_batch::check::RegressionFile;
 use rebound_batch::compare::CompareReport;
 use rebound_sim::results::RecordedRandomChoices;
 use rebound_view::{RunStateReport, StoryLine};
-use schemars::schema_for;
+use schemars::{Schema, schema_for};
 
 use crate::commands::libraries::ClientPolicyList;
 use crate::commands::scenarios::ScenarioList;
 use crate::commands::versions::VersionList;
 use crate::exit::{Exit, Failure};
+use crate::hook::PartName;
 use crate::output::Output;
-use crate::parts::{self, PartName};
 use crate::render::report::SweepWithFix;
 
 /// Arguments of `rebound schema`.
@@ -85,7 +85,14 @@ pub enum SchemaName {
     Benchmark,
 }
 
-pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+/// Prints the schema. `of_parts` has those of the optional parts in this build.
+pub fn run(
+    arguments: &Arguments,
+    of_parts: fn(SchemaName) -> Option<Schema>,
+    out: &mut Output,
+) -> Result<Exit, Failure> {
+    let of_part =
+        |part: PartName| of_parts(arguments.of).ok_or_else(|| part.missing_for("this schema"));
     match arguments.of {
         SchemaName::Scenario => out.json(&rebound_sim::scenario::schema()),
         SchemaName::Run => out.json(&schema_for!(rebound_batch::explain::ExplainedRunReport)),
@@ -110,10 +117,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         | SchemaName::OnRequest
         | SchemaName::Serve
         | SchemaName::Session
-        | SchemaName::Test => out.json(&parts::schema(PartName::Real, arguments.of)?),
-        SchemaName::Init => out.json(&parts::schema(PartName::Deployments, arguments.of)?),
+        | SchemaName::Test => out.json(&of_part(PartName::Real)?),
+        SchemaName::Init => out.json(&of_part(PartName::Deployments)?),
         SchemaName::CheckHistory | SchemaName::Explore | SchemaName::Mutate => {
-            out.json(&parts::schema(PartName::Specialists, arguments.of)?)
+            out.json(&of_part(PartName::Specialists)?)
         }
     }?;
     Ok(Exit::Clean)

@@ -4,7 +4,6 @@
 //! commands, and says how to get one that it lacks.
 
 mod command;
-mod real;
 
 use std::sync::OnceLock;
 
@@ -12,9 +11,8 @@ use clap::{Arg, Command};
 use schemars::Schema;
 
 pub use self::command::PartCommand;
-pub use self::real::{RealProcesses, SavedTestResult, recognize_hazard};
 use crate::commands::schema::SchemaName;
-use crate::exit::Failure;
+use crate::hook::PartName;
 
 static BUILD: OnceLock<Build> = OnceLock::new();
 
@@ -34,92 +32,37 @@ pub trait Part: Sync {
     /// Returns the schema of a format, if this part reads or writes it.
     fn schema(&self, format: SchemaName) -> Option<Schema>;
 
-    /// Returns the means to run real servers and programs in the core's commands.
-    fn real_processes(&self) -> Option<&dyn RealProcesses> {
-        None
-    }
-
-    /// Returns whether `text` is an input of this part's importers, which no output may replace.
-    fn is_deployment_file(&self, _text: &str) -> bool {
-        false
-    }
-}
-
-/// The name of a part, which displays as that of its Cargo feature.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, strum::Display)]
-#[strum(serialize_all = "lowercase")]
-pub enum PartName {
-    Real,
-    Deployments,
-    Specialists,
-}
-
-impl PartName {
-    /// Returns the part that has `command`, or `None` for a command of the core.
-    pub fn of_command(command: &str) -> Option<PartName> {
-        match command {
-            "audit" | "conform" | "serve" | "test" => Some(PartName::Real),
-            "drill" | "init" => Some(PartName::Deployments),
-            "check-history" | "explore" | "mutate" | "tui" => Some(PartName::Specialists),
-            _ => None,
-        }
-    }
-
-    fn find(self) -> Option<&'static dyn Part> {
-        let mut parts = BUILD.get()?.parts.iter().copied();
-        parts.find(|part| part.name() == self)
-    }
-
-    /// Returns the part, or an error that says why `user` cannot have it.
-    pub fn require(self, user: &str) -> Result<&'static dyn Part, Failure> {
-        self.find()
-            .ok_or_else(|| Failure::usage(format!("{user} {}", self.absence())))
-    }
-
-    /// Returns the rest of a sentence about something that needs this part in a build without it.
-    pub fn absence(self) -> String {
-        format!(
-            "needs the feature `{self}`, which this build lacks: build without \
-             --no-default-features, as in `cargo install --path . --locked`"
-        )
-    }
+    /// Fills in the [hooks](crate::hook) through which the core's commands use this part.
+    fn provide_hooks(&self) {}
 }
 
 /// Makes the parts of `build` known to the core. A later call has no effect.
 pub fn install(build: Build) {
-    BUILD.get_or_init(|| build);
+    for part in BUILD.get_or_init(|| build).parts {
+        part.provide_hooks();
+    }
 }
 
 pub fn built_commit() -> Option<&'static str> {
     BUILD.get()?.commit
 }
 
-pub fn deployments() -> Option<&'static dyn Part> {
-    PartName::Deployments.find()
+fn built_parts() -> impl Iterator<Item = &'static dyn Part> {
+    BUILD
+        .get()
+        .into_iter()
+        .flat_map(|build| build.parts.iter().copied())
 }
 
-pub fn real_processes() -> Option<&'static dyn RealProcesses> {
-    PartName::Real.find()?.real_processes()
-}
-
-/// Like [`real_processes`], with an error that names `user`.
-pub fn require_real_processes(user: &str) -> Result<&'static dyn RealProcesses, Failure> {
-    let part = PartName::Real.require(user)?;
-    Ok(part
-        .real_processes()
-        .expect("this part runs real processes"))
-}
-
-/// Returns the schema of a format that belongs to `part`.
-pub fn schema(part: PartName, format: SchemaName) -> Result<Schema, Failure> {
-    let schema = part.require("this schema")?.schema(format);
-    Ok(schema.expect("the part has the format"))
+/// Returns the schema of a format, if a part of this build has it.
+pub fn schema(format: SchemaName) -> Option<Schema> {
+    built_parts().find_map(|part| part.schema(format))
 }
 
 /// Returns the subcommand `name`, if a part of this build has it.
 pub fn command(name: &str) -> Option<PartCommand> {
-    let commands = PartName::of_command(name)?.find()?.commands();
-    commands.into_iter().find(|command| command.name == name)
+    let mut commands = built_parts().flat_map(Part::commands);
+    commands.find(|command| command.name == name)
 }
 
 /// Gives a subcommand the arguments of its part. Without that part it takes any, because each use

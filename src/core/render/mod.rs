@@ -5,6 +5,7 @@ pub mod ci;
 pub mod diagram;
 pub mod document;
 pub mod focus;
+pub mod hazard;
 pub mod html;
 pub mod report;
 pub mod text;

@@ -12,7 +12,9 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::exit::Failure;
-pub use recognition::{FileContent, content_at_risk, read_head, recognise, recognise_text};
+pub use recognition::{
+    FileContent, IS_DEPLOYMENT_FILE, content_at_risk, read_head, recognise, recognise_text,
+};
 pub use unfinished::{describe_kept_files, mark_unfinished, written_path};
 
 /// The kind of an output, which decides what it may replace.

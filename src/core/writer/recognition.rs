@@ -13,8 +13,11 @@ use rebound_batch::files;
 use rebound_sim::scenario::to_yaml;
 use rebound_stored::decode;
 
+use crate::hook::{Hook, PartName};
 use crate::library::BuiltInScenario;
-use crate::parts;
+
+/// Returns whether a text is an input of the importers.
+pub static IS_DEPLOYMENT_FILE: Hook<fn(&str) -> bool> = Hook::new(PartName::Deployments);
 
 /// The length of the part of a file that is examined whole.
 const MAX_BYTES: u64 = 1 << 20;
@@ -248,8 +251,8 @@ fn by_syntax(text: &str) -> Option<FileContent> {
 }
 
 fn is_deployment_file(text: &str, first_word: &str) -> bool {
-    match parts::deployments() {
-        Some(importers) => importers.is_deployment_file(text),
+    match IS_DEPLOYMENT_FILE.get() {
+        Some(is_imported) => is_imported(text),
         // Without the importers, whatever begins like a setting or a node's ID is protected.
         None => {
             first_word.starts_with(|char: char| char.is_ascii_lowercase() || char.is_ascii_digit())

@@ -210,11 +210,7 @@ mod tests {
         let modes = || format!("{:?}", pair.master.get_termios().expect("modes"));
         let before = modes();
         let mut command = CommandBuilder::new(std::env::current_exe().expect("a program"));
-        command.args([
-            "--ignored",
-            "--exact",
-            "render::tui::terminal::tests::panics",
-        ]);
+        command.args(["--ignored", "--exact", "viewer::terminal::tests::panics"]);
         command.env("TERM", "xterm");
         let mut reader = pair.master.try_clone_reader().expect("a reader");
         let mut child = pair.slave.spawn_command(command).expect("a program");

@@ -4,7 +4,7 @@
 //! usual [`ScenarioRunner`](rebound_sim::ScenarioRunner):
 //!
 //! ```no_run
-//! use crate::ServerBinarySelection;
+//! use rebound_host::ServerBinarySelection;
 //! use rebound_sim::{ScenarioRunner, scenario, trace::NoTrace};
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -25,10 +25,10 @@ use crate::arguments::{
     FailOnArgument, JobsArgument, ModelOrServerArguments, ProgramArguments, RealServerArguments,
     SCENARIO_DIRECTORY, TraceHashArgument, report_all,
 };
+use crate::commands::real::{REAL_JOBS, RealJobs};
 use crate::exit::{Exit, Failure};
 use crate::library::BuiltInScenario;
 use crate::output::{Output, ReportView, print_message, print_warning};
-use crate::parts::{self, RealProcesses};
 use crate::progress;
 use crate::render::ci::CiReport;
 use crate::render::report::{ReportDocument, check as check_page, page};
@@ -156,7 +156,7 @@ fn options_for(
             overrides,
             program_groups: arguments.programs.groups()?.collect(),
             attach_programs: Some(ProgramAttacher(Arc::new(attach_programs))),
-            find_kept_test: parts::real_processes().map(RealProcesses::kept_test_finder),
+            find_kept_test: REAL_JOBS.get().map(RealJobs::kept_test_finder),
             scenarios: scenarios.to_vec(),
             version: target.find()?,
             built_in: BuiltInScenario::texts(),

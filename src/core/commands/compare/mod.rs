@@ -22,6 +22,7 @@ use crate::arguments::{
     JobsArgument, OverrideArguments, ProgramArguments, RealServerArguments, SeedArguments,
     check_runnable, load_plan, versions_named,
 };
+use crate::commands::real::REAL_JOBS;
 use crate::exit::{Exit, Failure};
 use crate::interrupts::{enable_graceful_stop, interrupted};
 use crate::output::{Output, ReportView, print_message};
@@ -31,7 +32,7 @@ use crate::render::report::{self, ReportDocument, compare};
 use crate::render::text::comparison::rows;
 use crate::render::text::programs;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
-use crate::{parts, progress, writer};
+use crate::{progress, writer};
 
 /// The fewest seeds of a default sample.
 const MIN_SEEDS: u64 = 10;
@@ -136,7 +137,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.table.check(out)?;
     benchmark_options::check_scenarios_are_no_cases(arguments)?;
     if arguments.scenarios.is_empty() || arguments.benchmark.takes_scenarios() {
-        return parts::require_real_processes("the benchmark of builds")?.benchmark(arguments, out);
+        return REAL_JOBS
+            .require("the benchmark of builds")?
+            .benchmark(arguments, out);
     }
 
     // The sample is sized before the first run.

@@ -21,9 +21,9 @@ use rebound_view::{
 
 use crate::arguments::{SeededRunArguments, TimeWindowArguments, one_of, warn_of_former_defaults};
 use crate::commands::cause;
+use crate::commands::real::REAL_JOBS;
 use crate::exit::{Exit, Failure, check_identical};
 use crate::output::{Output, OutputFormat};
-use crate::parts;
 use crate::render::chart::ChartCollector;
 use crate::render::diagram::{self, DiagramClientPicker, DiagramOptions};
 use crate::render::text::format::{count, grouped, run_title, wrap};
@@ -113,7 +113,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     // Any programs are executed here. The runs below replay their recorded traffic.
     let case = out.with_spinner(&case.title(), || case.recorded())?;
     let comparison = arguments.run.trace().compare(&case)?;
-    let saved_test = match parts::real_processes() {
+    let saved_test = match REAL_JOBS.get() {
         Some(real) => real.judge_saved_test(&case)?,
         None => None,
     };

@@ -12,11 +12,11 @@ use rebound_view::{ClusterFocus, TimeWindow, Timeline, TimelineBuilder};
 
 use super::logs::RunLogs;
 use crate::exit::Failure;
-use crate::parts::recognize_hazard;
 use crate::render::chart::ChartCollector;
 use crate::render::diagram::{self, DiagramClientPicker, StoryDiagram};
 use crate::render::document::Document;
 use crate::render::focus;
+use crate::render::hazard::recognize_hazard;
 use crate::render::report::command_line;
 use crate::render::text::run::RunOutputExtras;
 use crate::render::text::summary::{Abbreviations, model_limits, warnings};

@@ -1,3 +1,5 @@
+//! Tests of the removal of secrets from a scenario.
+
 use serde_json::json;
 
 use super::*;
