@@ -60,7 +60,7 @@ network: {latency: 1ms}
 clients: [{name: web, count: 50, library: valkey-go-redirect, workload: {mix: {get: 1}}}]
 timeline:
   - {at: 1s, do: {command: {node: old, run: [FAILOVER TIMEOUT 10000]}}}
-  - {when: {node: old, failover_state: failover-in-progress}, do: {clog: {from: old, to: new, lasts: 2s}}}
+  - {when: {node: old, failover_state: failover-in-progress}, do: {clog: {from: old, to: new, lasts: 100ms}}}
 phases: {load_until: 60s}
 expect: [{findings: [bounce], verdict: flagged}]
 ";
