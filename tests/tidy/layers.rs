@@ -15,10 +15,11 @@ const CORE: [&str; 3] = ["sim/core", "sim/jobs", "src/core"];
 #[test]
 fn the_folders_depend_on_each_other_in_one_direction() {
     let packages = packages();
-    let ruled: Vec<&Package> = packages.iter().filter(|it| is_ruled(it)).collect();
-    assert!(ruled.len() > 20, "{ruled:?}");
+    let mut libraries = packages.clone();
+    libraries.retain(is_library);
+    assert!(libraries.len() > 20, "{libraries:?}");
 
-    let complaints = ruled
+    let complaints = libraries
         .iter()
         .flat_map(|package| foreign_dependencies(package, &packages));
     assert_none(complaints.collect());
@@ -27,7 +28,7 @@ fn the_folders_depend_on_each_other_in_one_direction() {
 #[test]
 fn every_library_crate_is_in_one_group() {
     let page = read(PAGE);
-    for package in packages().into_iter().filter(is_ruled) {
+    for package in packages().into_iter().filter(is_library) {
         let row = format!("| `{}` | `{}` |", package.folder, package.name);
         assert_eq!(page.matches(&row).count(), 1, "{PAGE}: {row}");
     }
@@ -44,7 +45,7 @@ fn only_the_binary_asks_for_features() {
 }
 
 /// The binary and the maintainers' programs may use any crate.
-fn is_ruled(package: &Package) -> bool {
+fn is_library(package: &Package) -> bool {
     package.folder.starts_with("sim/") || package.folder.starts_with("src/")
 }
 

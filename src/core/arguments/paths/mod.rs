@@ -222,7 +222,8 @@ fn is_same_file(first: &Path, second: &Path) -> bool {
         return first.is_file() && first.dev() == second.dev() && first.ino() == second.ino();
     }
 
-    let (first, second) = (files::resolve_links(first), files::resolve_links(second));
+    let first = files::resolve_links(first);
+    let second = files::resolve_links(second);
     let folder = |path: &Path| Path::new(".").join(path).with_file_name("");
     first.file_name() == second.file_name() && files::are_same(&folder(&first), &folder(&second))
 }

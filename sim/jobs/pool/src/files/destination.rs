@@ -35,7 +35,8 @@ impl Destination {
         }
 
         // A replacement would cut the stream off from its file, as in `--summary log >> log`.
-        let (stdout, stderr) = (io::stdout(), io::stderr());
+        let stdout = io::stdout();
+        let stderr = io::stderr();
         let mut streams = [stdout.as_fd(), stderr.as_fd()].into_iter();
         match streams.find(|stream| is_open_as(path, *stream)) {
             Some(stream) => Destination::Descriptor(stream.as_raw_fd()),

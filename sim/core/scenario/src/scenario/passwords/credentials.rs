@@ -70,7 +70,7 @@ pub(super) fn in_urls(text: &str) -> Vec<&str> {
 }
 
 /// Returns the passwords in a text that may be a sentence, a pattern or a shell's command. A common
-/// word after a name such as `AUTH` is none.
+/// word after a name such as `AUTH` is not treated as a password.
 pub(super) fn in_text(text: &str) -> Vec<&str> {
     let words: Vec<&str> = text.split_whitespace().collect();
     let is_of_sentence = |password: &str| {

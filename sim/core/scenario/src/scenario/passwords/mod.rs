@@ -300,8 +300,11 @@ impl RemovedSecrets {
                 // Only a whole argument can refer to a node.
                 let is_argument = text[..range.start].ends_with(' ')
                     && (range.end == text.len() || text[range.end..].starts_with(' '));
+                let receiver = if is_argument { node } else { None };
+                let password = &text[range.clone()];
+
                 replaced += &text[consumed..range.start];
-                replaced += &self.stand_in(&text[range.clone()], node.filter(|_| is_argument));
+                replaced += &self.stand_in(password, receiver);
             }
             consumed = consumed.max(range.end);
         }
@@ -341,8 +344,13 @@ fn is_password_field(key: &str) -> bool {
 
 /// Returns the node of a `send` action. Only nodes have a password that a step can refer to.
 fn receiver_of(key: &str, action: &Value) -> Option<String> {
-    let node = action["node"].as_str().filter(|_| key == "send")?;
-    (node != SENTINEL && !node.contains('/')).then(|| node.to_owned())
+    if key != "send" {
+        return None;
+    }
+
+    let target = action["node"].as_str()?;
+    let is_node = target != SENTINEL && !target.contains('/');
+    is_node.then(|| target.to_owned())
 }
 
 /// Returns a scalar as a word. YAML reads a password of digits as a number.

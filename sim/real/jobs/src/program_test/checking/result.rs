@@ -9,9 +9,15 @@ use rebound_trial::output::{has_assertion_grown, is_same_assertion};
 
 use crate::program_test::{FailoverResult, TestFinding, WorseFailure};
 
+fn check_names(findings: &[TestFinding]) -> BTreeSet<String> {
+    findings
+        .iter()
+        .map(|finding| finding.check.clone())
+        .collect()
+}
+
 pub(super) fn result_of(row: &FailoverResult) -> KeptTestResult {
-    let checks = |list: &[TestFinding]| BTreeSet::from_iter(list.iter().map(|it| it.check.clone()));
-    let mut harms = checks(&row.harms);
+    let mut harms = check_names(&row.harms);
     harms.remove(ReasonKind::Outage.name());
     harms.remove(ReasonKind::Paused.name());
     harms.remove(ReasonKind::BusyLoop.name());
@@ -23,9 +29,9 @@ pub(super) fn result_of(row: &FailoverResult) -> KeptTestResult {
     }
     let assertions = row.failures.iter().filter_map(TestFinding::assertion);
     KeptTestResult {
-        failures: checks(&row.failures),
+        failures: check_names(&row.failures),
         harms,
-        doubts: checks(&row.doubts),
+        doubts: check_names(&row.doubts),
         assertions: assertions.map(str::to_owned).collect(),
     }
 }
