@@ -36,6 +36,7 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
 #[derive(Parser)]
 #[command(
     name = "rebound",
+    bin_name = "rebound",
     version = VERSION.as_str(),
     subcommand_required = true,
     after_help = "Exit codes: 0 clean, 1 flagged, 2 bad usage or input, 3 inconclusive, \

@@ -1,91 +1,17 @@
-//! End-to-end tests of the `rebound` binary.
+//! End-to-end tests of the `rebound` binary with all its parts. Those of the core are a crate of their
+//! own, in `core`.
 
-mod action;
+mod all_parts;
 #[path = "../releases/mod.rs"]
 mod archives;
-mod benchmark;
-mod bounced_clients;
-mod causes;
-mod charts;
-mod commands;
-mod comparisons;
-mod conform;
-mod counterfactuals;
-mod deciding_facts;
 mod deployments;
-mod diagrams;
-mod documents;
-mod drawn;
-mod equivalence;
-mod exact_values;
-mod explanations;
-mod explorations;
-#[cfg(unix)]
-mod file_system;
-mod findings;
-mod fixes;
-mod flagged_seeds;
-mod formats;
-mod grids;
-mod harm_tables;
-mod hints;
-mod histories;
-mod hostile;
-mod inferences;
-mod init;
-mod inputs;
-#[cfg(unix)]
-mod interruptions;
-mod kept_harm;
-mod library;
-mod listed;
-mod logs;
-mod lost_packets;
-mod manual;
-mod mistakes;
-mod mutants;
-mod names;
-mod omitted_fields;
-mod openings;
-mod output_paths;
-mod outputs;
-mod overwriting;
-mod presets;
-mod program;
-#[cfg(target_os = "linux")]
-mod programs;
-#[cfg(target_os = "linux")]
-mod real_servers;
-mod regressions;
-mod remedy_claims;
-mod removed_libraries;
-mod reports;
-mod resharding;
-mod retests;
-mod rows;
-mod samples;
+mod real;
 #[path = "../sampling/mod.rs"]
 mod sampling;
-mod sarif_text;
-mod scenario_formats;
-mod scenario_secrets;
-mod serve;
-mod shards;
-mod shrinking;
-mod since;
-mod skipped;
-mod snapshots;
-mod spellings;
-mod stated_rules;
-mod states;
-mod stories;
-mod summaries;
-mod swarm;
-mod sweeps;
-mod tui;
-mod validators;
-mod variants;
-mod verdicts;
-mod widths;
-mod work;
-mod worse_harm;
+mod specialists;
+mod support;
+
+/// The program that Cargo has built for these tests.
+const PROGRAM: &str = env!("CARGO_BIN_EXE_rebound");
+/// The root of the repository.
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");

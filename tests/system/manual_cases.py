@@ -324,7 +324,7 @@ def each_setting_differs(trial: Trial) -> None:
     deployment = trial.deployment
     primary, target = deployment.start_replication(2, {"node": ["maxmemory 1gb"]})
     module = deployment.folder / "module.so"
-    source = ROOT / "tests/cli/real_servers/module.c"
+    source = ROOT / "tests/cli/real/real_servers/module.c"
     subprocess.run(["cc", "-shared", "-fPIC", "-o", module, source], check=True)
 
     # The logins of a replica change on the primary, where they break no link.

@@ -1,4 +1,4 @@
-//! Checks that `cargo run` and `cargo test --workspace` share one build.
+//! Checks that the README's commands, `cargo run` and `cargo test --workspace` share one build.
 //!
 //! If the tests enable one more feature of a crate, Cargo compiles that crate again, and with it
 //! every crate that depends on it.
@@ -17,14 +17,17 @@ use crate::repository::root;
     ignore = "Cargo.toml lists the features for Linux"
 )]
 fn the_tests_enable_no_further_feature_of_the_programs_dependencies() {
-    // Macros and build scripts have their own copy of a crate. The second comparison leaves those
-    // copies out, because their features could hide one that the program's copy lacks.
-    for edges in ["normal,build", "normal,no-proc-macro"] {
-        let program = cargo_tree(&["--edges", edges]);
-        let tests = cargo_tree(&["--workspace", "--edges", &format!("{edges},dev")]);
+    // The tests of the core enable no more features than all tests do, so they share the build too.
+    for package in ["rebound-cli", "rebound"] {
+        // Macros and build scripts have their own copy of a crate. The second comparison leaves those
+        // copies out, because their features could hide one that the program's copy lacks.
+        for edges in ["normal,build", "normal,no-proc-macro"] {
+            let program = cargo_tree(&["--package", package, "--edges", edges]);
+            let tests = cargo_tree(&["--workspace", "--edges", &format!("{edges},dev")]);
 
-        assert!(features(&program).len() > 50, "{program}");
-        assert_none(missing_features(&program, &tests));
+            assert!(features(&program).len() > 50, "{program}");
+            assert_none(missing_features(&program, &tests));
+        }
     }
 }
 

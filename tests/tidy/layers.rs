@@ -1,6 +1,8 @@
 //! Checks that the folders of crates depend on each other in one direction, and that Cargo's features
 //! select only whole crates.
 
+use std::collections::BTreeSet;
+
 use toml::Value;
 
 use crate::complaint::{Complaint, assert_none};
@@ -32,6 +34,22 @@ fn every_library_crate_is_in_one_group() {
         let row = format!("| `{}` | `{}` |", package.folder, package.name);
         assert_eq!(page.matches(&row).count(), 1, "{PAGE}: {row}");
     }
+}
+
+#[test]
+fn the_readmes_test_command_names_exactly_the_crates_of_the_core() {
+    let config: toml::Table = read(".cargo/config.toml").parse().expect("TOML");
+    let arguments = config["alias"]["test-core"].as_array().expect("a list");
+    let named: BTreeSet<&str> = (arguments.iter())
+        .filter_map(|argument| argument.as_str()?.strip_prefix("--package="))
+        .collect();
+
+    let packages = packages();
+    let of_core: BTreeSet<&str> = (packages.iter())
+        .filter(|package| CORE.contains(&group_of(package).as_str()))
+        .map(|package| package.name.as_str())
+        .collect();
+    assert_eq!(named, of_core);
 }
 
 #[test]

@@ -15,7 +15,7 @@ pub(super) const TARGET: Target = Target {
     name: "deployment",
     body,
     is_valid: |text| read(text).1.errors.is_empty(),
-    files: &[("tests/cli/init/inputs", "", "")],
+    files: &[("tests/cli/deployments/init/inputs", "", "")],
     generate: Vec::new,
     cases: 400,
     memory: (200 * MB, 2_000),

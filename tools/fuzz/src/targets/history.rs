@@ -8,7 +8,7 @@ pub(super) const TARGET: Target = Target {
     name: "history",
     body,
     is_valid: |text| History::read(text, &HistoryParseOptions::default()).is_ok(),
-    files: &[("tests/cli/histories", "", "")],
+    files: &[("tests/cli/specialists/histories", "", "")],
     generate: Vec::new,
     cases: 1_000,
     memory: (200 * MB, 2_000),

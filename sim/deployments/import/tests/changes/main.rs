@@ -20,7 +20,10 @@ use rebound_sim::scenario::Plan;
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../..");
 
 fn input(name: &str) -> String {
-    std::fs::read_to_string(format!("{REPOSITORY}/tests/cli/init/inputs/{name}")).unwrap()
+    std::fs::read_to_string(format!(
+        "{REPOSITORY}/tests/cli/deployments/init/inputs/{name}"
+    ))
+    .unwrap()
 }
 
 fn deployment(name: &str) -> String {

@@ -1,4 +1,4 @@
-//! Sessions of given steps, without sockets or a clock. `tests/cli/serve` has those with both.
+//! Sessions of given steps, without sockets or a clock. `tests/cli/real/serve` has those with both.
 
 mod dialogues;
 mod judging;
