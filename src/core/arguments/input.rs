@@ -97,7 +97,7 @@ pub fn read_document<T: DeserializeOwned>(
         return Err(Failure::of_input(format!("{name} {message}")));
     }
 
-    serde_json::from_str(json)
+    files::deserialize(json)
         .map_err(|error| Failure::usage(format!("{name} is damaged ({error}): {expected}")))
 }
 

@@ -331,7 +331,8 @@ fn check_size(bytes: usize) -> Result<(), String> {
     Ok(())
 }
 
-fn deserialize(
+/// The only instance of the scenario's deserializer, which takes long to compile.
+pub(super) fn deserialize(
     document: &Value,
 ) -> Result<ScenarioFile, serde_path_to_error::Error<serde_json::Error>> {
     // The written document keeps a removed name, because the former defaults may still be applied to

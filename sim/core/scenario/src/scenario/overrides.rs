@@ -7,7 +7,6 @@ use derive_more::Display;
 use rebound_stored::migrations::library_names::find_removed;
 use rebound_stored::migrations::scenario::current_name;
 use schemars::JsonSchema;
-use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -15,8 +14,8 @@ use super::account_secrets::{AccountSecret, conceal_sentinel_password, conceal_u
 use super::config_line::split_config_line;
 use super::defaults::{FORMER_DEFAULTS, state_former};
 use super::error::{FieldError, ScenarioError};
-use super::format::{ClientGroupSection, ScenarioFile, SentinelSection};
-use super::load::validate;
+use super::format::{ClientGroupSection, SentinelSection};
+use super::load::{deserialize, validate};
 use super::normalize::{
     PASSWORD_SETTINGS, SENTINEL_SETTINGS, normalize, sets_password, setting_name,
 };
@@ -589,7 +588,7 @@ impl ScenarioOverride {
         path: &[String],
         value: &Value,
     ) -> Result<(), String> {
-        let scenario = ScenarioFile::deserialize(&*document).ok();
+        let scenario = deserialize(document).ok();
         let path: Vec<&str> = path.iter().map(String::as_str).collect();
         for group in
             self.selected_entries(document, "clients", ("client group", "client groups"))?
