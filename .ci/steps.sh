@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The step runner of .ci/run and .ci/full. A step called NAME is the function step_NAME.
+# The step runner of .ci/run, the gates and .ci/distribution. A step called NAME is the function step_NAME.
 
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
@@ -15,22 +15,14 @@ optional_steps=()
 priority_steps=()
 # A step appends the checks that it could not run. With CI set, any entry fails the step.
 skipped=()
-# The folder that records passed steps. Without one, every step runs every time.
-records=
+# If set, the run fails when a file changes meanwhile, and its last line names the commit.
+checks_one_tree=
 first_tree=
-# With records: the commit of the run, for the last line.
 commit=
-# The record of the current step's parts, and the tree to which it applies.
-parts_record=
-step_tree=
-# For each step that has one, the variable that replaces its cases.
-declare -A sample_variables=()
 # The steps of this invocation. Each writes its result to $results/NAME.
 selected=()
 # The number of steps that the command line names.
 named=0
-# Steps that the calling script has left out.
-left_out=()
 results=$scratch/results
 mkdir "$results"
 
@@ -40,17 +32,13 @@ if [ -n "${CI:-}" ]; then
 fi
 
 finish() {
-    local code=$? name seconds result absent has_changed="" notes="" failed=() stopped=() sampled=() reused=()
+    local code=$? name seconds result absent has_changed="" notes="" failed=() stopped=()
     [ "${#selected[@]}" -gt 0 ] || stopped=(setup)
     echo
     for name in "${selected[@]}"; do
-        [ -z "$(sample_of "$name")" ] || sampled+=("$name ($(sample_of "$name"))")
-        [ ! -e "$results/$name.resumed" ] || reused+=("$name (in part)")
         # A killed script can exit with code 0, so success requires a result of every step.
         if ! read -r seconds result 2> /dev/null < "$results/$name"; then
             stopped+=("$name")
-        elif [ "$result" = reused ]; then
-            reused+=("$name")
         else
             printf '%-19s %6s s  %s\n' "$name" "$seconds" "$result"
             [[ $result == passed || $result == skipped* ]] || failed+=("$name")
@@ -64,13 +52,9 @@ finish() {
 
     notes+=${has_changed:+; THE FILES CHANGED MEANWHILE}
     [ "$named" -eq 0 ] || notes+="; ONLY: ${selected[*]}"
-    [ "${#left_out[@]}" -eq 0 ] || notes+="; LEFT OUT: ${left_out[*]}"
-    [ "${#sampled[@]}" -eq 0 ] || notes+="; SAMPLED: ${sampled[*]}"
-    [ "${#reused[@]}" -eq 0 ] || notes+="; passed earlier on this tree: ${reused[*]}"
 
     local span="$SECONDS s${commit:+ on $commit}"
     if [ "${#stopped[@]}" -gt 0 ]; then
-        [[ -z $commit || $named -gt 0 ]] || echo "To resume, repeat the command without changing a file."
         echo "ci: FAILED, stopped after $span, with $(free_disk) of disk free${failed[*]:+; failed: ${failed[*]}}; unfinished: ${stopped[*]}"
         exit $((code == 0 ? 1 : code))
     elif [ "${#failed[@]}" -gt 0 ]; then
@@ -98,25 +82,13 @@ free_disk() {
     df -Ph . | awk 'NR == 2 { print $4 }'
 }
 
-# Prints the hash of the working tree, with its uncommitted changes and untracked files. It also
-# covers the compiler, and the variables that change what tests do.
+# Prints the hash of the working tree, with its uncommitted changes and untracked files.
 tree_hash() {
-    local -x GIT_INDEX_FILE=$scratch/index-$BASHPID
-    git read-tree HEAD && git add --all && {
-        git write-tree
-        rustc --version
-        env | sed -nE '/^(REBOUND_|PROPTEST_|RUSTFLAGS=)/p' | sort
-    } | git hash-object --stdin
+    local -x GIT_INDEX_FILE=$scratch/index
+    git read-tree HEAD && git add --all && git write-tree
 }
 
-# Prints VARIABLE=VALUE if a variable replaces the cases of a step.
-sample_of() { # NAME
-    local variable=${sample_variables[$1]:-}
-    [ -z "$variable" ] || [ -z "${!variable:-}" ] || echo "$variable=${!variable//$'\n'/ }"
-}
-
-# Runs the named steps, or those in `lanes` that have no record of a pass on this tree.
-# A failure does not stop later steps.
+# Runs the named steps, or else those in `lanes`. A failure does not stop later steps.
 # Do not call this in a condition, which would disable `set -e` in every step.
 run_steps() { # [STEP…]
     local name lane chosen known=() busy=() logs=""
@@ -139,7 +111,7 @@ run_steps() { # [STEP…]
     rustc --version
     # Fails if Cargo.lock is out of date.
     cargo fetch --locked
-    if [ -n "$records" ]; then
+    if [ -n "$checks_one_tree" ]; then
         first_tree=$(tree_hash)
         commit=$(git rev-parse --short=7 HEAD)
         [ -z "$(git status --porcelain)" ] || commit+=" with changes"
@@ -162,52 +134,19 @@ run_lane() { # LANE
     local name
     trap 'exit 130' INT
     for name in $1; do
-        if [ -z "$records" ]; then run_step "$name"; else run_and_record_step "$name"; fi
+        run_step "$name"
     done
 }
 
-# Records a step only if it passes, skips nothing, and the tree has not changed meanwhile. The
-# record names the step's sample, and stands for no other.
-run_and_record_step() { # NAME
-    local record sample
-    step_tree=$(tree_hash)
-    record=$records/$step_tree/$1 sample="passed $(sample_of "$1")"
-    if [ "$named" -eq 0 ] && grep -qsxF "$sample" "$record"; then
-        echo 0 reused > "$results/$1"
-        return
-    fi
-
-    mkdir -p "$records/$step_tree"
-    parts_record=$record.parts
-    rm -f "$record"
-    [ "$named" -eq 0 ] || rm -f "$parts_record"
-    run_step "$1"
-    if grep -qx '[0-9]* passed' "$results/$1" && [ "$(tree_hash)" = "$step_tree" ]; then
-        echo "$sample" > "$record"
-    fi
-}
-
-# Runs one part of a long step, so that an interrupted step resumes after its last passed part.
-# The rules for its record are those of a step. Later parts must not depend on its effects.
+# Runs one part of a long step, under a heading.
 part() { # NAME COMMAND…
-    local line
-    line="$1 $(sample_of "$current_step")"
-    if [ -n "$parts_record" ] && grep -qsxF -- "$line" "$parts_record"; then
-        echo "-- $1 passed earlier on this tree"
-        touch "$results/$current_step.resumed"
-        return
-    fi
-
-    echo "-- $1"
+    echo "-- $1 ($SECONDS s so far)"
     "${@:2}"
-    if [[ -n $parts_record && ${#skipped[@]} -eq 0 && $(tree_hash) == "$step_tree" ]]; then
-        echo "$line" >> "$parts_record"
-    fi
 }
 
 # Runs one step in a subshell, which ends at the step's first failing command.
 run_step() { # NAME
-    local code result=passed current_step=$1 started=$SECONDS scratch=$scratch/step-$1
+    local code result=passed started=$SECONDS scratch=$scratch/step-$1
     # This is not local, because `set -e` leaves the function before the trap runs.
     skipped_file=$results/$1.skipped
     mkdir "$scratch"
@@ -338,8 +277,8 @@ build_debug() {
 }
 
 # Prints the tests that are marked `#[ignore = "slow: …"]`. The test harness cannot select by reason.
-slow_tests() { # FOLDER
-    find "$1" -name '*.rs' -exec sed -n \
+slow_tests() { # PATH…
+    find "$@" -name '*.rs' -exec sed -n \
         '/#\[ignore = "slow:/,/^ *fn /s/^ *fn \([a-z0-9_]*\).*/\1/p' {} +
 }
 

@@ -1,4 +1,4 @@
-//! Checks that the step runner of `.ci/run` and `.ci/full` hides no failure.
+//! Checks that the step runner of `.ci/run` and the gates hides no failure.
 
 use std::path::Path;
 use std::process::Command;
@@ -231,19 +231,15 @@ fn lanes_run_at_once_and_a_failed_or_killed_one_is_reported() {
     assert!(text.ends_with("unfinished: dies after"), "{text}");
 }
 
-const RECORDING_SCRIPT: &str = r#"
+const GATE_SCRIPT: &str = r#"
     set -euo pipefail
     . .ci/steps.sh
     cargo() { :; }
     rustc() { :; }
-    lanes=("breaks skips samples passes")
-    records=$target/passed-steps
-    sample_variables=([samples]=CASES)
-    step_breaks() { false; }
-    step_skips() { skipped+=("a tool"); }
-    step_samples() { :; }
-    step_passes() { ${ACTION:-}; }
-    run_steps "$@"
+    lanes=(passes)
+    checks_one_tree=true
+    step_passes() { $ACTION; }
+    run_steps
 "#;
 
 /// Creates a repository whose one commit has the step runner.
@@ -258,118 +254,42 @@ fn repository_with_runner() -> TempDir {
 }
 
 #[test]
-fn only_a_complete_pass_on_the_same_files_is_reused() {
+fn a_gate_fails_if_its_files_change_meanwhile() {
     let folder = repository_with_runner();
-    let all = "breaks skips samples passes";
-    for (before, expected, end) in [
-        ("CASES=1", all, "a tool; SAMPLED: samples (CASES=1)"),
-        (
-            "CASES=1",
-            "breaks skips",
-            "(CASES=1); passed earlier on this tree: samples passes",
-        ),
-        ("", "breaks skips samples", "on this tree: passes"),
-        (
-            "",
-            "breaks skips",
-            "a tool; passed earlier on this tree: samples passes",
-        ),
-        ("CASES=9", "breaks skips samples", "on this tree: passes"),
-        ("", "breaks skips samples", "on this tree: passes"),
-        // A named step always runs, and its failure withdraws the record.
-        (
-            "ACTION=false; set passes",
-            "passes",
-            "in: passes; ONLY: passes",
-        ),
-        ("", "breaks skips passes", "on this tree: samples"),
-        ("echo >> tracked", all, "a tool"),
-        (
-            "touch untracked; ACTION='touch meanwhile'",
-            all,
-            "a tool; THE FILES CHANGED MEANWHILE",
-        ),
-        (
-            "rm meanwhile",
-            "breaks skips passes",
-            "on this tree: samples",
-        ),
+    for (action, expected, end) in [
+        ("touch untracked", 1, "THE FILES CHANGED MEANWHILE"),
+        ("true", 0, "with changes"),
+        ("rm tracked", 1, "THE FILES CHANGED MEANWHILE"),
     ] {
-        let (_, text) = run_script(&folder, &format!("{before}{RECORDING_SCRIPT}"), &[]);
-        let ran = all
-            .split(' ')
-            .filter(|step| text.contains(&format!("== {step} ")));
-        assert_eq!(Vec::from_iter(ran).join(" "), expected, "{before}: {text}");
-        assert!(text.ends_with(end), "{before}: {text}");
-    }
-    for (action, expected) in [("true", 0), ("touch later", 1)] {
-        let script = format!("ACTION='{action}'{RECORDING_SCRIPT}");
-        let (code, text) = run_script(&folder, &script, &["passes"]);
+        let (code, text) = run_script(&folder, &format!("ACTION='{action}'{GATE_SCRIPT}"), &[]);
         assert_eq!(code, Some(expected), "{text}");
+        assert!(text.ends_with(end), "{text}");
     }
 }
 
-/// With `STOP` set, the second part kills its step and its lane.
-const RESUMING_SCRIPT: &str = r#"
-    set -euo pipefail
-    . .ci/steps.sh
-    cargo() { :; }
-    rustc() { :; }
-    lanes=("first long last")
-    records=$target/passed-steps
-    may_stop() {
-        read -r _ _ _ lane _ < /proc/self/stat
-        [ -z "${STOP:-}" ] || kill -KILL "$lane" "$BASHPID"
-        echo "ran:two"
-    }
-    step_first() { echo "ran:first"; }
-    step_long() { part one echo "ran:one"; part two may_stop; }
-    step_last() { echo "ran:last"; }
-    run_steps "$@"
-"#;
-
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
-fn an_interrupted_run_resumes_within_its_step() {
-    let folder = repository_with_runner();
-    let resumed = "passed earlier on this tree: first long (in part)";
-
-    for (before, expected_runs, passes, end) in [
-        ("STOP=1", "first one", false, "unfinished: long last"),
-        ("", "two last", true, resumed),
-        ("", "", true, "on this tree: first long last"),
-        ("set long", "one two", true, "ONLY: long"),
-        (
-            "echo >> tracked",
-            "first one two last",
-            true,
-            "with changes",
-        ),
+fn each_step_of_a_script_is_listed_once() {
+    for path in [
+        ".ci/run",
+        ".ci/distribution",
+        ".ci/gates/core",
+        ".ci/gates/deployments",
+        ".ci/gates/real",
     ] {
-        let (code, text) = run_script(&folder, &format!("{before}{RESUMING_SCRIPT}"), &[]);
-        let words = text.split(' ');
-        let runs: Vec<&str> = words.filter_map(|word| word.strip_prefix("ran:")).collect();
+        let script = read(path);
+        let functions = script.lines().filter_map(|line| line.strip_suffix("() {"));
+        let mut defined = Vec::from_iter(functions.filter_map(|name| name.strip_prefix("step_")));
 
-        assert_eq!(runs.join(" "), expected_runs, "{before}: {text}");
-        assert_eq!(code == Some(0), passes, "{before}: {text}");
-        assert!(text.ends_with(end), "{before}: {text}");
+        let lists = ["\nlanes=(", "\noptional_steps=("].iter();
+        let lists = lists.filter_map(|start| script.split_once(start)?.1.split(')').next());
+        let words = lists.flat_map(str::split_whitespace);
+        let mut listed = Vec::from_iter(words.map(|word| word.trim_matches('"')));
+
+        defined.sort_unstable();
+        listed.sort_unstable();
+        assert!(!listed.is_empty(), "{path}");
+        assert_eq!(listed, defined, "{path}");
     }
-}
-
-#[test]
-fn each_step_of_the_full_checks_is_in_one_job_of_the_workflow() {
-    let (script, workflow) = (read(".ci/full"), read(".github/workflows/full.yml"));
-    let functions = script.lines().filter_map(|line| line.strip_suffix("() {"));
-    let mut defined = Vec::from_iter(functions.filter_map(|name| name.strip_prefix("step_")));
-    let workflow: serde_json::Value = serde_saphyr::from_str(&workflow).expect("YAML");
-    let matrix = workflow["jobs"]["full"]["strategy"]["matrix"]["steps"].as_str();
-    let jobs = matrix.expect("an expression").split('"').skip(1).step_by(2);
-    let mut listed = Vec::from_iter(jobs.flat_map(str::split_whitespace));
-    // The workflow lacks the data of this step.
-    listed.push("histories");
-    defined.sort_unstable();
-    listed.sort_unstable();
-    assert_eq!(listed, defined);
 }
 
 /// A Cargo that prints its arguments, reports `$PASSED` tests, and exits with `$CODE`.
@@ -438,9 +358,13 @@ fn each_filter_must_select_a_test_that_runs() {
 #[test]
 fn no_script_or_workflow_selects_tests_with_cargo_alone() {
     let mut commands = 0;
-    for folder in [".ci", ".github/workflows"] {
+    for folder in [".ci", ".ci/gates", ".github/workflows"] {
         for entry in std::fs::read_dir(root().join(folder)).expect("a folder") {
             let path = entry.expect("an entry").path();
+            if path.is_dir() {
+                continue;
+            }
+
             let text = std::fs::read_to_string(&path).expect("a text file");
             for line in text.replace("\\\n", " ").lines() {
                 let Some((_, arguments)) = line.split_once("cargo test -") else {

@@ -246,18 +246,21 @@ fn by_syntax(text: &str) -> Option<FileContent> {
         // A report begins with its scenario's name, which can also be that of a setting, such as
         // `sentinel`. A directive has no such punctuation.
         let is_prose = first_line.contains(", ") || first_line.contains(": ");
-        (!is_prose && is_deployment_file(text, first_word)).then_some(FileContent::Deployment)
+        (!is_prose && is_deployment_file(text, first_line)).then_some(FileContent::Deployment)
     }
 }
 
-fn is_deployment_file(text: &str, first_word: &str) -> bool {
-    match IS_DEPLOYMENT_FILE.get() {
-        Some(is_imported) => is_imported(text),
-        // Without the importers, whatever begins like a setting or a node's ID is protected.
-        None => {
-            first_word.starts_with(|char: char| char.is_ascii_lowercase() || char.is_ascii_digit())
-        }
+fn is_deployment_file(text: &str, first_line: &str) -> bool {
+    if let Some(is_imported) = IS_DEPLOYMENT_FILE.get() {
+        return is_imported(text);
     }
+
+    // Without the importers, whatever resembles a setting, a field of `INFO` or a node is protected.
+    let line = first_line.trim();
+    let has_name =
+        line.starts_with(|char: char| char.is_ascii_lowercase() || char.is_ascii_digit());
+    let has_value = line.contains([' ', '\t', ':']);
+    has_name && has_value
 }
 
 fn by_json_keys(text: &str) -> Option<FileContent> {

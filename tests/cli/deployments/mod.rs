@@ -2,6 +2,7 @@
 
 pub mod exact_values;
 pub mod explanations;
+pub mod inferences;
 pub mod init;
 pub mod logs;
 pub mod names;

@@ -1,10 +1,10 @@
 # The checks that are too slow for every change.
-name: Full
+name: Gates
 
 on:
   schedule:
     - cron: "17 2 * * *"
-    # This weekly run has the optional steps instead of the default ones.
+    # This weekly run checks the distribution and the optional steps instead.
     - cron: "47 2 * * 0"
   workflow_dispatch:
 
@@ -12,23 +12,14 @@ permissions:
   contents: read
 
 jobs:
-  full:
+  gates:
     strategy:
       fail-fast: false
       matrix:
-        # Steps that need the same build share a job. tests/tidy checks that none is missing, except for
-        # `histories`, whose data we may not distribute.
-        steps: >-
-          ${{ fromJSON(github.event.schedule == '47 2 * * 0' && '["arm", "dist", "gates", "largest_exploration"]' || '[
-            "slow_tests properties record_release",
-            "docs packages peers artefacts presets runners other_platforms",
-            "instructions expectations reports profiles browser shards harms laws shrinking kept_seeds baselines bounces reshardings",
-            "servers hosted conformance_report matrix",
-            "server_expectations known_bugs audits findings drills procedures drill_matrix platform_steps haproxy",
-            "clients client_bugs programs ground_truth paths",
-            "production_settings successors busy_loops delay_causes",
-            "recipes"
-          ]') }}
+        command: >-
+          ${{ fromJSON(github.event.schedule == '47 2 * * 0'
+            && '[".ci/distribution", ".ci/distribution arm", ".ci/gates/real recipe_gates"]'
+            || '[".ci/gates/core", ".ci/gates/real", ".ci/gates/deployments"]') }}
     runs-on: ubuntu-latest
     # The scripts install Debian packages only as root, and three of the real servers need Debian's apt.
     container: rust:1-bookworm
@@ -48,9 +39,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - if: ${{ matrix.steps == 'dist' }}
-        run: rustup component add llvm-tools
-      - run: .ci/full --all ${{ matrix.steps }}
+      - run: ${{ matrix.command }}
 
   # The model gives the same traces on every platform of a release.
   platforms:
@@ -95,4 +84,4 @@ jobs:
         run: .ci/run hosted runners
       - name: Repeat a program of each runtime
         if: ${{ !cancelled() }}
-        run: .ci/full programs
+        run: .ci/gates/real programs

@@ -1,0 +1,43 @@
+# shellcheck shell=bash
+# What the gates share. A gate has the checks of one part that are too slow for .ci/run, and repeats
+# none of those. It installs tools and reports its result as .ci/run does.
+#
+# A step that compares generated cases takes a sample, so that its gate ends within an hour on two
+# cores. The step's variable sets another size, as in `HARM_RUNS=300 .ci/gates/core harms`.
+
+# shellcheck source=.ci/steps.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../steps.sh"
+
+rebound=$target/release/rebound
+checks_one_tree=true
+
+# The tests with real servers that belong to the gate of deployments.
+real_server_drills=(tests/cli/real/real_servers/{containers,init,pod_networks,runbooks,scripts}.rs)
+
+# Builds first, so that no step in real time competes with the compiler.
+run_gate() { # [STEP…]
+    cargo build --release --locked
+    cargo test --workspace --locked --no-run --quiet
+    run_steps "$@"
+}
+
+# Runs tests with the release build of the program. .ci/run tests the debug build.
+run_tests() { # NAME…
+    REBOUND_PROGRAM=$rebound .ci/test-selected --workspace --tests --no-fail-fast -- --include-ignored "$@"
+}
+
+# Runs the tests below these paths that are marked `#[ignore = "slow: …"]`.
+run_slow_tests() { # PATH…
+    local names
+    mapfile -t names < <(slow_tests "$@")
+    run_tests "${names[@]}"
+}
+
+# Gives the tests the paths of real servers. Fails if there is none.
+export_servers() {
+    get_servers --old || return
+    REBOUND_OLD_SERVERS=$(IFS=:; echo "${servers[*]}")
+    get_servers --all || return
+    REBOUND_SERVERS=$(IFS=:; echo "${servers[*]}")
+    export REBOUND_OLD_SERVERS REBOUND_SERVERS
+}
