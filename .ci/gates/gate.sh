@@ -33,6 +33,22 @@ run_slow_tests() { # PATH…
     run_tests "${names[@]}"
 }
 
+# Runs the tests below these paths of which .ci/run tries only some cases. See tests/sampling.
+run_all_cases() { # PATH…
+    local names
+    mapfile -t names < <(sampling_tests "$@")
+    REBOUND_ALL_CASES=1 run_tests "${names[@]}"
+}
+
+# Prints each test that takes a sample. If a helper takes it, prints the helper's module instead.
+sampling_tests() { # PATH…
+    find "$@" -name '*.rs' -exec awk '
+        FNR == 1 { module = FILENAME; sub(/(\/mod)?\.rs$/, "::", module); sub(/.*\//, "", module) }
+        /#\[test\]/ { is_test = 1 }
+        /^ *(pub[^ ]* )?fn / { name = is_test ? $2 : module; sub(/\(.*/, "", name); is_test = 0 }
+        /(one_in|few_or_all)\(|"REBOUND_ALL_CASES"/ { print name }' {} + | sort -u
+}
+
 # Gives the tests the paths of real servers. Fails if there is none.
 export_servers() {
     get_servers --old || return

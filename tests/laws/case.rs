@@ -97,7 +97,7 @@ impl Case {
     }
 
     /// Returns whether this case takes a costly comparison, which cases take in turns of `period`.
-    /// In `.ci/full`, every case takes all.
+    /// In `.ci/gates/core`, every case takes all.
     pub fn has_turn(&self, comparison: usize, period: usize) -> bool {
         let period = few_or_all(period, 1);
         (self.number as usize + comparison).is_multiple_of(period)

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | `cargo test --workspace` | None | Few |
 //! | `.ci/run` | `REBOUND_MORE_CASES=1` | More |
-//! | `.ci/full` | `REBOUND_ALL_CASES=1` | All |
+//! | `.ci/gates/*` | `REBOUND_ALL_CASES=1` | All |
 //!
 //! The tests of each package include this file with `#[path]`.
 
@@ -14,7 +14,7 @@ fn is_set(variable: &str) -> bool {
     std::env::var_os(variable).is_some()
 }
 
-/// Returns `more` in `.ci/run` and `.ci/full`, and otherwise `few`.
+/// Returns `more` in `.ci/run` and the gates, and otherwise `few`.
 pub fn few_or_more<T>(few: T, more: T) -> T {
     if is_set("REBOUND_MORE_CASES") {
         more
@@ -23,7 +23,7 @@ pub fn few_or_more<T>(few: T, more: T) -> T {
     }
 }
 
-/// Returns `all` in `.ci/full`, and otherwise `few`.
+/// Returns `all` in the gates, and otherwise `few`.
 pub fn few_or_all<T>(few: T, all: T) -> T {
     if is_set("REBOUND_ALL_CASES") {
         all
@@ -32,12 +32,12 @@ pub fn few_or_all<T>(few: T, all: T) -> T {
     }
 }
 
-/// Returns every case in `.ci/run` and `.ci/full`, and otherwise the first and every `step`th after it.
+/// Returns every case in `.ci/run` and the gates, and otherwise the first and every `step`th after it.
 pub fn each_in_ci<T>(step: usize, cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
     cases.into_iter().step_by(few_or_more(step, 1))
 }
 
-/// Returns every case in `.ci/full`, and otherwise the first and every `step`th after it.
+/// Returns every case in the gates, and otherwise the first and every `step`th after it.
 pub fn one_in<T>(step: usize, cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
     cases.into_iter().step_by(few_or_all(step, 1))
 }

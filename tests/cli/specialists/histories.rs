@@ -258,7 +258,7 @@ fn the_history_of_a_run_gets_the_verdict_of_the_run() {
 /// Checks the published verdicts of the histories in `REBOUND_HISTORIES`: Porcupine's tests in
 /// `porcupine`, with `VERDICTS.tsv`, and Knossos's in `knossos/data`.
 #[test]
-#[ignore = "needs the public histories in REBOUND_HISTORIES: run .ci/full histories"]
+#[ignore = "needs the public histories in REBOUND_HISTORIES: run .ci/gates/core histories"]
 fn published_verdicts_are_reproduced() {
     let folder = std::env::var_os("REBOUND_HISTORIES").expect("REBOUND_HISTORIES names a folder");
     let folder = PathBuf::from(folder);

@@ -1,7 +1,7 @@
 //! The main finding is a command that suffered the worst harm, if any finding is.
 //!
 //! The report names the worst harm, and the events of `replay` show which commands suffered it.
-//! `.ci/full harms` tests whether that harm is the worst.
+//! `.ci/gates/core harms` tests whether that harm is the worst.
 
 use super::Law;
 use crate::case::Case;

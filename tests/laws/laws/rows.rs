@@ -150,7 +150,7 @@ fn judge_bisection(case: &Case, judgements: &mut Judgements) -> Result<(), Comma
         .iter()
         .filter(|tried| tried.version.contains(" with "));
     for (index, tried) in swapped.enumerate() {
-        // There are dozens, so they take turns even in `.ci/full`.
+        // There are dozens, so they take turns even in `.ci/gates/core`.
         if (index + case.number as usize / 2).is_multiple_of(12) {
             let line = format!("{} --no-advice -j 1", tried.command);
             let counts = [tried.runs, tried.altered, tried.inconclusive];

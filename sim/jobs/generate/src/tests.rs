@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::scenario;
 
-/// Returns the number of seeds whose scenarios are parsed. `.ci/full` asks for all cases.
+/// Returns the number of seeds whose scenarios are parsed. `.ci/gates/core` asks for all cases.
 pub(crate) fn seed_count() -> u64 {
     if std::env::var_os("REBOUND_ALL_CASES").is_some() {
         3_000

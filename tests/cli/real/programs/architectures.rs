@@ -1,4 +1,4 @@
-//! Seeds of the other architecture. `.ci/full arm` tests the same with files from a real Arm binary.
+//! Seeds of the other architecture. `.ci/distribution arm` tests the same with files from a real Arm binary.
 
 use rebound_sim::valkey::Architecture;
 use serde_json::{Value, json};

@@ -189,7 +189,7 @@ fn sampled_servers() -> impl Iterator<Item = PathBuf> {
 }
 
 /// Returns the server of this version. It may also be in `REBOUND_OLD_SERVERS`, which lists releases
-/// that lack features of the other tests, and which only `.ci/full` sets.
+/// that lack features of the other tests, and which only the gates set.
 fn server(version: &str) -> PathBuf {
     let has_version = |path: &PathBuf| {
         let printed = Command::new(path).arg("--version").output().unwrap().stdout;

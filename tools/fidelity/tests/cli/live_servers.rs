@@ -17,7 +17,7 @@ fn real_servers() -> Vec<String> {
 
 /// Covers scenarios whose result is sensitive to the way the servers are driven.
 #[test]
-#[ignore = "needs real servers: run .ci/full servers"]
+#[ignore = "needs real servers: run .ci/gates/real live_servers"]
 fn the_live_driver_causes_no_differences() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/live");
     let scenarios = left_in(&folder);
@@ -33,7 +33,7 @@ fn the_live_driver_causes_no_differences() {
 /// A server that is killed from outside ends the run with an error that quotes its log. It does not
 /// count as a difference.
 #[test]
-#[ignore = "needs real servers: run .ci/full servers"]
+#[ignore = "needs real servers: run .ci/gates/real live_servers"]
 fn a_server_that_dies_during_a_run_is_reported() {
     let lab = Lab::new();
     let folder = temporary(&lab);
@@ -72,7 +72,7 @@ fn a_server_that_dies_during_a_run_is_reported() {
 
 /// Agreements are reported. A reproducible difference is shrunk and saved.
 #[test]
-#[ignore = "needs real servers: run .ci/full servers"]
+#[ignore = "needs real servers: run .ci/gates/real live_servers"]
 fn random_scenarios_are_generated_run_live_and_shrunk() {
     let lab = Lab::new();
     for server in real_servers() {
@@ -102,7 +102,7 @@ fn random_scenarios_are_generated_run_live_and_shrunk() {
 }
 
 #[test]
-#[ignore = "needs real servers: run .ci/full servers"]
+#[ignore = "needs real servers: run .ci/gates/real live_servers"]
 fn a_clean_failover_of_real_servers_agrees() {
     let lab = Lab::new();
     let folder = temporary(&lab);
@@ -128,7 +128,7 @@ fn a_clean_failover_of_real_servers_agrees() {
 }
 
 #[test]
-#[ignore = "needs real servers: run .ci/full servers"]
+#[ignore = "needs real servers: run .ci/gates/real live_servers"]
 fn a_fixed_server_differs_from_the_buggy_model_in_real_time() {
     let lab = Lab::new();
     for server in real_servers() {
@@ -140,7 +140,7 @@ fn a_fixed_server_differs_from_the_buggy_model_in_real_time() {
 
 /// Distributions are compared if there are enough runs. Otherwise the report says so.
 #[test]
-#[ignore = "needs real servers: run .ci/full servers"]
+#[ignore = "needs real servers: run .ci/gates/real live_servers"]
 fn several_runs_of_real_servers_are_aggregated() {
     let lab = Lab::new();
     for server in real_servers() {

@@ -2,7 +2,7 @@
 
 use super::ClientLibraryPreset;
 
-/// `.ci/full presets` checks this list against the report.
+/// `.ci/gates/core presets` checks this list against the report.
 const COMPARED: &[&str] = &[
     "fred",
     "fred-cluster",
