@@ -37,16 +37,21 @@ run_slow_tests() { # PATH…
 run_all_cases() { # PATH…
     local names
     mapfile -t names < <(sampling_tests "$@")
-    REBOUND_ALL_CASES=1 run_tests "${names[@]}"
+    REBOUND_ALL_CASES=1 run_tests --skip real_servers:: "${names[@]}"
 }
 
-# Prints each test that takes a sample. If a helper takes it, prints the helper's module instead.
+# Prints each test that takes a sample. If a helper takes it, prints all tests of the helper's file.
 sampling_tests() { # PATH…
     find "$@" -name '*.rs' -exec awk '
-        FNR == 1 { module = FILENAME; sub(/(\/mod)?\.rs$/, "::", module); sub(/.*\//, "", module) }
         /#\[test\]/ { is_test = 1 }
-        /^ *(pub[^ ]* )?fn / { name = is_test ? $2 : module; sub(/\(.*/, "", name); is_test = 0 }
-        /(one_in|few_or_all)\(|"REBOUND_ALL_CASES"/ { print name }' {} + | sort -u
+        /#\[ignore = "slow:/ { is_slow = 1 }
+        /^ *(pub[^ ]* )?fn / {
+            name = $2; sub(/\(.*/, "", name)
+            if (is_test && !is_slow) file_of[name] = FILENAME
+            in_helper = !is_test; is_test = is_slow = 0
+        }
+        /(one_in|few_or_all)\(|"REBOUND_ALL_CASES"/ { samples[in_helper ? FILENAME : name] = 1 }
+        END { for (name in file_of) if (name in samples || file_of[name] in samples) print name }' {} +
 }
 
 # Gives the tests the paths of real servers. Fails if there is none.
