@@ -118,7 +118,7 @@ run_steps() { # [STEP…]
     fi
     read -ra selected <<< "${busy[*]}"
     if [ "${#busy[@]}" -gt 1 ]; then
-        logs=$target/step-logs
+        logs=$target/step-logs/${0##*/}
         mkdir -p "$logs"
         echo "The output of a step is printed when the step ends. Until then, it is in $logs."
     fi
