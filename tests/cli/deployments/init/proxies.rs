@@ -180,3 +180,18 @@ fn a_health_check_is_no_client() {
         );
     }
 }
+
+#[test]
+fn a_proxy_without_health_checks_gives_a_scenario() {
+    let lab = lab();
+    let servers = "server a 10.0.0.10:6379\nserver b 10.0.0.11:6379";
+    lab.write(
+        "proxy",
+        &format!("listen shop\nmode tcp\nbind :6379\n{servers}\n"),
+    );
+
+    let report = init(&lab, "proxy --drill silent-host");
+    let proxy = &report["scenario"]["names"][0];
+    assert_eq!(proxy["leads_to"].as_array().map(Vec::len), Some(2));
+    assert_eq!(proxy.get("health_check"), None);
+}

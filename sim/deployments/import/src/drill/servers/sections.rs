@@ -165,6 +165,7 @@ pub struct DnsSection {
 pub(crate) struct ProxyEntry {
     pub name: &'static str,
     pub leads_to: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub health_check: Option<ProxyHealthCheck>,
 }
 
