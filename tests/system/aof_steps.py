@@ -17,7 +17,7 @@ from pathlib import Path
 
 from plain_servers import HOST, PlainProcess, run_rebound, start_with_sentinels
 
-FOLLOWER = Path(__file__).resolve().parents[1] / "cli/real_servers/follow_runbook.py"
+FOLLOWER = Path(__file__).resolve().parents[1] / "cli/real/real_servers/follow_runbook.py"
 NAMES = ["node-0", "node-1", "sentinel-0", "sentinel-1", "sentinel-2"]
 SETTINGS = {"sentinel": ["sentinel down-after-milliseconds shop 30000"]}
 DRILL = "--drill quick-restart --replicas 1 --max-lost-writes 0 --clients 1 --seeds 1 --no-variations"

@@ -26,7 +26,7 @@ from typing import Any
 
 from plain_servers import HOST, PROBE_USER, PlainProcess, reserve_port, wait_until
 
-FOLLOWER = Path(__file__).resolve().parents[1] / "cli/real_servers/follow_runbook.py"
+FOLLOWER = Path(__file__).resolve().parents[1] / "cli/real/real_servers/follow_runbook.py"
 MODULE = FOLLOWER.with_name("module.c")
 SERVICE = "mymaster"
 SLOTS = ["0 5460", "5461 10922", "10923 16383"]

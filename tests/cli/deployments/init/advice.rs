@@ -274,11 +274,13 @@ fn advice_keeps_its_promises_and_ends() {
             let figures = |drill: &Value| {
                 let mut rows = next["drills"].as_array().unwrap().iter();
                 let row = rows.find(|row| row["drill"] == *drill).unwrap();
-                row["figures"]["measured"].clone()
+                without_client_outage(&row["figures"]["measured"])
             };
-            prop_assert_eq!(figures(&advice["drill"]), advice["remedy"]["harm"].clone());
+            let promised = without_client_outage(&advice["remedy"]["harm"]);
+            prop_assert_eq!(figures(&advice["drill"]), promised);
             for cost in advice["remedy"]["costs"].as_array().unwrap() {
-                prop_assert_eq!(figures(&cost["drill"]), cost["after"].clone());
+                let promised = without_client_outage(&cost["after"]);
+                prop_assert_eq!(figures(&cost["drill"]), promised);
             }
             prop_assert!(
                 warnings(&next)
@@ -293,4 +295,11 @@ fn advice_keeps_its_promises_and_ends() {
         Ok(())
     });
     result.unwrap();
+}
+
+/// The search for advice leaves this figure unknown, because it takes a second run.
+fn without_client_outage(figures: &Value) -> Value {
+    let mut figures = figures.clone();
+    figures["client_outage_ns"] = Value::Null;
+    figures
 }
