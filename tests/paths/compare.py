@@ -17,6 +17,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from itertools import combinations
 from pathlib import Path
 from typing import Any
 
@@ -165,6 +166,11 @@ def check_broadcast(call: Call, commands: list[PrintedCommand], nodes: Nodes) ->
         yield f"{refused} parts of the broadcast ended with READONLY, but {printed} were printed"
 
 
+def was_redirected_twice(call: Call) -> bool:
+    redirected = [attempt for attempt in call.attempts if attempt.is_redirected]
+    return any(is_same_request(earlier, later) for earlier, later in combinations(redirected, 2))
+
+
 def check_row(row: dict[str, Any], replay: list[str], totals: Counter[str]) -> Iterator[str]:
     record, commands = read_replay(replay)
     nodes = Nodes.of(row["scenario"])
@@ -180,8 +186,10 @@ def check_row(row: dict[str, Any], replay: list[str], totals: Counter[str]) -> I
 
     has_succeeded = all(call.has_succeeded is not False for call in record.calls)
     for failure in row["failures"]:
-        is_for_redirect = failure["check"] == "bounce" or failure.get("cause") == "REDIRECT"
-        if has_succeeded and is_for_redirect:
+        if failure["check"] == "bounce":
+            if not any(map(was_redirected_twice, record.calls)):
+                yield "no call was redirected twice, but the program failed bounce"
+        elif has_succeeded and failure.get("cause") == "REDIRECT":
             yield f"all calls succeeded, but the program failed {failure['check']}"
 
     totals["runs"] += 1
