@@ -12,6 +12,7 @@ rebound=$target/release/rebound
 checks_one_tree=true
 
 # The tests with real servers that belong to the gate of deployments.
+# shellcheck disable=SC2034 # The gates use it.
 real_server_drills=(tests/cli/real/real_servers/{containers,init,pod_networks,runbooks,scripts}.rs)
 
 # Builds first, so that no step in real time competes with the compiler.
