@@ -11,6 +11,7 @@ pub mod hostile;
 pub mod interruptions;
 pub mod library;
 pub mod manual;
+pub mod mistakes;
 pub mod output_paths;
 pub mod outputs;
 pub mod overwriting;

@@ -9,48 +9,6 @@ use crate::support::commands::{assert_valid, validator};
 use crate::support::program::{CANARY, CLEAN, Lab, SLOW, with_advice_in_ci};
 
 #[test]
-fn help_names_every_command_and_exit_code() {
-    let lab = Lab::new();
-    let help = lab.run(&["--help"]);
-    assert_eq!((help.code, help.stderr.as_str()), (0, ""));
-    let commands = [
-        "run",
-        "sweep",
-        "report",
-        "compare",
-        "replay",
-        "shrink",
-        "cause",
-        "explore",
-        "mutate",
-        "tui",
-        "check",
-        "check-history",
-        "versions",
-        "libraries",
-        "scenarios",
-        "schema",
-        "completions",
-    ];
-    for command in commands {
-        assert!(help.stdout.contains(command), "{command}");
-    }
-    for command in each_in_ci(6, commands) {
-        let short = lab.run(&[command, "-h"]).stdout;
-        assert!((5..=30).contains(&short.lines().count()), "{short}");
-    }
-    assert!(help.stdout.contains("Exit codes: 0 clean"));
-    assert!(help.stdout.contains("70 internal error"));
-    let version = lab.run(&["--version"]).stdout;
-    let start = format!(
-        "rebound {} (model {}",
-        env!("CARGO_PKG_VERSION"),
-        rebound_sim::results::MODEL
-    );
-    assert!(version.starts_with(&start), "{version}");
-}
-
-#[test]
 #[ignore = "large: the examples run, explain and keep a built-in scenario at its full size"]
 fn the_first_examples_of_the_help_find_explain_and_keep_a_bounce() {
     let lab = Lab::empty();

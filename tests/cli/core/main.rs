@@ -24,7 +24,6 @@ mod kept_harm;
 mod library;
 mod listed;
 mod lost_packets;
-mod mistakes;
 mod names;
 mod omitted_fields;
 mod openings;

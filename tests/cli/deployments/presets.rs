@@ -1,4 +1,4 @@
-//! What `drill` says about client libraries and versions.
+//! The statements of `drill` about client libraries and versions.
 
 use crate::support::program::Lab;
 

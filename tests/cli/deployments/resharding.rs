@@ -1,4 +1,4 @@
-//! What `drill` says about a slot migration.
+//! The advice of `drill` for a slot migration.
 
 use crate::support::program::Lab;
 use crate::support::resharding::{assert_has, unwrapped};

@@ -1,4 +1,4 @@
-//! What the tests of the core share with those of the parts.
+//! Helpers that the tests of the core share with those of the parts.
 //!
 //! `program` runs the binary, and `validators` checks the CI formats. Each other module has the inputs
 //! and assertions of the tests with the same name.

@@ -36,6 +36,14 @@ pub fn binary() -> &'static str {
     CHOSEN.as_deref().unwrap_or(PROGRAM)
 }
 
+/// A folder that has the program under the name `rebound`. It is the same for every command, because a
+/// replay notices a change of `PATH`.
+static PROGRAM_FOLDER: LazyLock<PathBuf> = LazyLock::new(|| {
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a folder");
+    symlink(binary(), folder.path().join("rebound")).expect("a link");
+    folder.keep()
+});
+
 /// Returns the options for a test that covers the fix only as a part of the whole report. The search
 /// for it costs several times as much as the run, so it is left to CI.
 pub fn advice_in_ci() -> &'static [&'static str] {
@@ -150,10 +158,7 @@ impl Lab {
 
     /// Runs `line` in a shell that has the binary on its `PATH`, as `rebound`.
     pub fn shell(&self, line: &str) -> Ended {
-        let programs = tempfile::tempdir().expect("a temporary folder");
-        symlink(binary(), programs.path().join("rebound")).expect("a link");
-        let folder = programs.path().display();
-
+        let folder = PROGRAM_FOLDER.display();
         let mut command = Command::new("bash");
         command
             .current_dir(self.folder.path())
