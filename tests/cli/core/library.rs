@@ -24,7 +24,7 @@ fn a_copied_binary_runs_the_first_example_in_an_empty_directory() {
     // test's fork and make the exec fail with ETXTBSY.
     let mut copy = Command::new("cp");
     copy.arg(crate::support::program::binary())
-        .arg(lab.path("."));
+        .arg(lab.path("rebound"));
     assert!(copy.status().expect("cp").success());
     let ended = lab.shell("./rebound run handover-slow");
     assert_eq!(ended.code, 1, "{}", ended.stderr);
