@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# What the gates share. A gate has the checks of one part that are too slow for .ci/run, and repeats
-# none of those. It installs tools and reports its result as .ci/run does.
+# What the gates share. A gate has the checks of one part that are too slow for .ci/run. It
+# installs tools and reports its result as .ci/run does.
 #
-# A step that compares generated cases takes a sample, so that its gate ends within an hour on two
+# A step that compares generated cases takes a sample, because a gate must end within an hour on two
 # cores. The step's variable sets another size, as in `HARM_RUNS=300 .ci/gates/core harms`.
 
 # shellcheck source=.ci/steps.sh
@@ -15,7 +15,7 @@ checks_one_tree=true
 # shellcheck disable=SC2034 # The gates use it.
 real_server_drills=(tests/cli/real/real_servers/{containers,init,pod_networks,runbooks,scripts}.rs)
 
-# Builds first, so that no step in real time competes with the compiler.
+# Builds the program, the tests and the examples that the steps use, and then runs the steps.
 run_gate() { # [STEP…]
     cargo build --release --locked
     cargo test --workspace --locked --no-run --quiet

@@ -27,8 +27,8 @@ impl PartName {
     /// Returns the rest of a sentence about something that needs this part in a build without it.
     pub fn absence(self) -> String {
         format!(
-            "needs the feature `{self}`, which this build lacks: build without \
-             --no-default-features, as in `cargo install --path . --locked`"
+            "needs the feature `{self}`, which this build lacks: install all parts with \
+             `cargo install --path . --locked`"
         )
     }
 

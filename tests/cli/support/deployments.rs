@@ -25,11 +25,14 @@ pub fn without_null_sections(mut scenario: Value) -> Value {
 }
 
 fn merge(target: &mut Value, changes: &Value) {
-    match changes.as_object().filter(|_| target.is_object()) {
-        Some(fields) => fields
-            .iter()
-            .for_each(|(name, value)| merge(&mut target[name], value)),
-        None => target.clone_from(changes),
+    if let Some(fields) = changes.as_object()
+        && target.is_object()
+    {
+        for (name, value) in fields {
+            merge(&mut target[name], value);
+        }
+    } else {
+        target.clone_from(changes);
     }
 }
 
@@ -40,8 +43,10 @@ pub fn settings(nodes: &Value, sentinels: &Value) -> Value {
 
 /// Returns the text of a run's `no-primary` finding, or nothing.
 pub fn no_primary(report: &Value) -> &str {
-    let mut findings = report["findings"].as_array().unwrap().iter();
-    findings
-        .find(|it| it["check"] == "no-primary")
-        .map_or("", |it| it["why"].as_str().unwrap())
+    for finding in report["findings"].as_array().unwrap() {
+        if finding["check"] == "no-primary" {
+            return finding["why"].as_str().unwrap();
+        }
+    }
+    ""
 }

@@ -212,10 +212,8 @@ fn snapshot() {
 
 #[test]
 fn the_tables_agree_with_the_referee() {
-    let (root, rebound) = (
-        env!("CARGO_MANIFEST_DIR"),
-        crate::support::program::binary(),
-    );
+    let root = env!("CARGO_MANIFEST_DIR");
+    let rebound = crate::support::program::binary();
     let cases = few_or_more("0..1", "0..4");
     let ended = Lab::empty().shell(&format!(
         "python3 -B '{root}/tests/ground_truth/referee.py' '{rebound}' --cases {cases}"
