@@ -12,6 +12,7 @@ use rebound_batch::check::regression_file;
 use rebound_batch::files;
 use rebound_sim::scenario::to_yaml;
 use rebound_stored::decode;
+use rebound_trial::fitness::KnownSetting;
 
 use crate::hook::{Hook, PartName};
 use crate::library::BuiltInScenario;
@@ -260,7 +261,8 @@ fn is_deployment_file(text: &str, first_line: &str) -> bool {
     let has_name =
         line.starts_with(|char: char| char.is_ascii_lowercase() || char.is_ascii_digit());
     let has_value = line.contains([' ', '\t', ':']);
-    has_name && has_value
+    // A raw reply of `CONFIG GET` has each value on the next line.
+    has_name && (has_value || KnownSetting::find(line).is_some())
 }
 
 fn by_json_keys(text: &str) -> Option<FileContent> {

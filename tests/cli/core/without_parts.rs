@@ -106,11 +106,17 @@ fn a_kept_seed_of_real_servers_is_skipped() {
 fn a_configuration_file_is_protected_without_the_importers() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("primary");
-    fs::write(&path, "port 6379\n").unwrap();
 
-    let (code, text) = rebound(&folder, "versions -o primary");
-    assert_eq!(code, 2, "{text}");
-    assert_eq!(fs::read_to_string(path).unwrap(), "port 6379\n");
+    for content in [
+        "port 6379\n",
+        "maxmemory\n0\n",
+        "# Replication\nrole:master\n",
+    ] {
+        fs::write(&path, content).unwrap();
+        let (code, text) = rebound(&folder, "versions -o primary");
+        assert_eq!(code, 2, "{text}");
+        assert_eq!(fs::read_to_string(&path).unwrap(), content);
+    }
 
     for _ in 0..2 {
         let (code, text) = rebound(&folder, "run handover-slow --no-advice -o report");
