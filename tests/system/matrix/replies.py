@@ -77,7 +77,9 @@ def has_lost_timeout(server: Server, cell: Cell, model: str, real: str) -> bool:
     The model of Redis 8.0 to 8.4 follows the later patch releases, which have the fix (PR 14165).
     """
     is_affected = server.product == "redis" and (8, 0, 0) <= server.release <= (8, 0, 2)
-    return is_affected and cell.request == "blocking call that expires" and model.startswith(f"{real} nil(*)")
+    # RESP2 and RESP3 write the reply of an expired call differently.
+    expires_only_on_the_model = model.startswith((f"{real} nil(*)", f"{real} _"))
+    return is_affected and cell.request == "blocking call that expires" and expires_only_on_the_model
 
 
 def inquire(rebound: Path, state: State, server: Server) -> list[str]:
