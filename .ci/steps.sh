@@ -277,9 +277,10 @@ build_debug() {
 }
 
 # Prints the tests that are marked `#[ignore = "slow: …"]`. The test harness cannot select by reason.
+# It omits the tests that a macro names.
 slow_tests() { # PATH…
     find "$@" -name '*.rs' -exec sed -n \
-        '/#\[ignore = "slow:/,/^ *fn /s/^ *fn \([a-z0-9_]*\).*/\1/p' {} +
+        '/#\[ignore = "slow:/,/^ *fn /s/^ *fn \([a-z0-9_]\{1,\}\).*/\1/p' {} +
 }
 
 # Runs the tests that are marked `#[ignore = "large: …"]`. The test harness cannot select by reason, so
