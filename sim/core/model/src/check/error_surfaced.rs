@@ -158,6 +158,7 @@ impl ErrorSurfacedCheck {
             .iter()
             .any(|other| other.code == kind.code && other.owner != kind.owner);
         let which = match kind.owner {
+            Owner::Servers if is_shared => "server-caused ",
             Owner::Client if is_shared => "avoidable ",
             Owner::Unknown if is_shared => "possibly avoidable ",
             Owner::Scenario if is_shared => "unavoidable ",

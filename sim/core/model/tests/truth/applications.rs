@@ -70,7 +70,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::ErrorSurfaced],
-        r#"(?:(?:The first|(?P<any>One)) of {n}|The only) (?P<part>(?:un|possibly )?avoidable )?{code} errors?: the application got (?:"[^"]*"|an unfollowed redirect|a connection error|no reply in time|no connection)(?: from {a})?\."#,
+        r#"(?:(?:The first|(?P<any>One)) of {n}|The only) (?P<part>(?:un|possibly )?avoidable |server-caused )?{code} errors?: the application got (?:"[^"]*"|an unfollowed redirect|a connection error|no reply in time|no connection)(?: from {a})?\."#,
         |c| {
             let code = &*c.text("code").replace("redirect", "REDIRECT");
             let failed = c.seen.events().filter(|(_, event)| {
