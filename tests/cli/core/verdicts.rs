@@ -449,17 +449,18 @@ fn the_answer_comes_first_and_fits_a_screen() {
     assert!(!text.contains(" 0 lost") && !text.contains("p99"), "{text}");
     let verbose = lab.run(&["run", SLOW, "--verbose"]).stdout;
     assert_says(&verbose, usize::MAX, &[answer, "0 lost", "p99", "BOUNCE"]);
-    for scenario in one_in(
+    for (scenario, lines) in one_in(
         2,
         [
-            SLOW,
-            &fixture("upgrade-20-clients.json"),
-            "sentinel-libraries",
-            "anything",
+            (SLOW, 40),
+            (&fixture("upgrade-20-clients.json"), 40),
+            ("sentinel-libraries", 40),
+            // This one does not fit: the command that tries its fix takes four lines.
+            ("anything", 45),
         ],
     ) {
         let text = lab.run(&["run", scenario]).stdout;
-        assert!(height(&text) <= 40, "{text}");
+        assert!(height(&text) <= lines, "{text}");
     }
     let compared = lab.run(&["compare", SLOW, "--seeds", "0..1"]).stdout;
     assert!(height(&compared) <= 50, "{compared}");

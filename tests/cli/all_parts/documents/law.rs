@@ -185,9 +185,15 @@ fn judge_claim(claim: &[&str], phrase: &[String], json: &Value) -> Option<bool> 
                 .as_f64()
                 .or_else(|| field.as_str()?.parse().ok())
                 .or_else(|| Some(field.as_array()?.len() as f64))?;
-            let figure = Figure::parse(word)
-                .filter(|figure| figure.is_time == part.ends_with("_ns") || word == "0");
-            agrees &= figure?.agrees_with(number);
+            let figure = Figure::parse(word)?;
+            let has_form = if part.ends_with("_ns") {
+                figure.is_time || word == "0"
+            } else {
+                // A count has no fraction, unlike the means on a chart with the same label.
+                !figure.is_time && !word.contains('.')
+            };
+            has_form.then_some(())?;
+            agrees &= figure.agrees_with(number);
         }
     }
     Some(agrees)

@@ -2,7 +2,7 @@
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
-use rebound_sim::results::CheckId;
+use rebound_sim::results::{CheckId, ReadOrWrite};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, MessageId, NodeId, ServerEvent, WriteId};
 
@@ -27,13 +27,13 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LongOutage],
-        r"The client's (?:reads|writes) went unserved for {d}; {m} is allowed\.",
+        r"The client's (?P<kind>reads|writes) went unserved for {d}; {m} is allowed\.",
         |c| {
             let client = c.seen.client(c.finding.client.as_ref()?)?;
             let stated = Duration::parse(c.text("d")).ok()?;
             let allowed = Duration::parse(c.text("m")).ok()?;
 
-            // A command was waiting at the time of the finding, and the run lasted that long.
+            // A command was waiting at the time of the finding, or had failed since the outage began.
             let at = Time(c.finding.at_ns);
             let is_waiting = c.seen.events().rev().any(|(since, event)| {
                 let Event::Client(id, ClientEvent::Issued { command, .. }) = event else {
@@ -45,8 +45,20 @@ pub const SENTENCES: &[Sentence] = &[
                 };
                 *id == client && *since <= at && ends_later()
             });
+            let outage = at.0 - allowed.0..=at.0;
+            let has_failed = c.seen.events().any(|(when, event)| {
+                let Event::Client(id, ClientEvent::Ended { kind, outcome, .. }) = event else {
+                    return false;
+                };
+                let is_write = ReadOrWrite::of(*kind) == ReadOrWrite::Write;
+                *id == client
+                    && outage.contains(&when.0)
+                    && is_write == (c.text("kind") == "writes")
+                    && *outcome != CommandOutcome::Served
+            });
+
             let fits_run = at.0 - allowed.0 + stated.0 / 100 * 99 <= c.seen.end.0;
-            Some(is_waiting && stated >= allowed && fits_run)
+            Some((is_waiting || has_failed) && stated >= allowed && fits_run)
         },
     ),
     (
