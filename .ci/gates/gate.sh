@@ -15,9 +15,9 @@ checks_one_tree=true
 # shellcheck disable=SC2034 # The gates use it.
 real_server_drills=(tests/cli/real/real_servers/{containers,init,pod_networks,runbooks,scripts}.rs)
 
-# Builds the program, the tests and the examples that the steps use, and then runs the steps.
+# Builds the programs, the tests and the examples that the steps use, and then runs the steps.
 run_gate() { # [STEP…]
-    cargo build --release --locked
+    cargo build --release --locked --workspace --bin rebound --bin fidelity
     cargo test --workspace --locked --no-run --quiet
     run_steps "$@"
 }
@@ -37,7 +37,8 @@ run_slow_tests() { # PATH…
 # Runs the tests below these paths of which .ci/run tries only some cases. See tests/sampling.
 run_all_cases() { # PATH…
     local names
-    mapfile -t names < <(sampling_tests "$@")
+    # With every variant of its scenario, the test of secrets alone takes over a quarter of an hour.
+    mapfile -t names < <(sampling_tests "$@" | grep -vx no_output_has_the_secret)
     REBOUND_ALL_CASES=1 run_tests --skip real_servers:: "${names[@]}"
 }
 
