@@ -53,7 +53,7 @@ fn problem(case: &CiCase) -> Document {
     problem
 }
 
-/// Cuts `text` at a line boundary if it exceeds [`MAX_BYTES`].
+/// Cuts `text` at a line boundary if it exceeds `MAX_BYTES`.
 pub fn truncate(text: String) -> String {
     if text.len() <= MAX_BYTES {
         return text;

@@ -76,7 +76,7 @@ fn largest_change(scenario: &ScenarioComparison) -> Option<String> {
     ))
 }
 
-/// Gives the [`largest_change`], the behaviours that are clean, and the checks that flag the others.
+/// Gives the `largest_change`, the behaviours that are clean, and the checks that flag the others.
 pub fn conclusion(scenario: &ScenarioComparison, harms: Option<&HarmTable>) -> String {
     let names = |select: fn(&VerdictCounts) -> bool| {
         let columns = scenario

@@ -218,7 +218,7 @@ impl RunCauses<'_> {
         self.explain(finding) + origin.map(|origin| self.detail(&origin.why))
     }
 
-    /// Like [`Self::explain`], with the finding's origin and the steps that it depends on.
+    /// Like `Self::explain`, with the finding's origin and the steps that it depends on.
     pub fn with_background(&self, finding: &Finding) -> Document {
         let mut text = self.explain(finding);
         for sentence in finding_background(finding, self.report, self.explanation) {
