@@ -43,13 +43,14 @@ run_all_cases() { # PATH…
 }
 
 # Prints each test that takes a sample. If a helper takes it, prints all tests of the helper's file.
+# It omits the tests that a macro names.
 sampling_tests() { # PATH…
     find "$@" -name '*.rs' -exec awk '
         /#\[test\]/ { is_test = 1 }
         /#\[ignore = "slow:/ { is_slow = 1 }
         /^ *(pub[^ ]* )?fn / {
             name = $2; sub(/\(.*/, "", name)
-            if (is_test && !is_slow) file_of[name] = FILENAME
+            if (is_test && !is_slow && name !~ /\$/) file_of[name] = FILENAME
             in_helper = !is_test; is_test = is_slow = 0
         }
         /(one_in|few_or_all)\(|"REBOUND_ALL_CASES"/ { samples[in_helper ? FILENAME : name] = 1 }
