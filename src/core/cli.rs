@@ -52,6 +52,9 @@ pub struct Cli {
     command_name: String,
     #[arg(skip)]
     command_matches: ArgMatches,
+    /// The definition of the subcommand, which is kept because it takes long to build.
+    #[arg(skip)]
+    definition: clap::Command,
 }
 
 /// A subcommand with its arguments. Those of an optional part get theirs from that part.
@@ -132,11 +135,7 @@ impl Cli {
 
     /// Checks every output path, and directs `out` to the file of `--out`.
     pub fn prepare_outputs(&self, out: &mut Output) -> Result<(), Failure> {
-        let program = command();
-        let subcommand = program
-            .find_subcommand(&self.command_name)
-            .expect("clap has matched this name");
-        let paths = CommandPaths::new(subcommand, &self.command_matches);
+        let paths = CommandPaths::new(&self.definition, &self.command_matches);
         paths.check()?;
 
         if let Some(file) = paths.redirection() {
@@ -147,12 +146,7 @@ impl Cli {
 
     /// Returns the positional inputs, as they were typed.
     pub fn input_files(&self) -> Vec<PathBuf> {
-        let program = command();
-        let subcommand = program
-            .find_subcommand(&self.command_name)
-            .expect("clap has matched this name");
-
-        subcommand
+        self.definition
             .get_positionals()
             .filter(|argument| role(&self.command_name, argument) == Some(PathRole::Input))
             .filter_map(|argument| self.command_matches.get_raw(argument.get_id().as_str()))
@@ -239,6 +233,11 @@ pub fn parse() -> Result<Cli, ExitCode> {
     let cli = match_arguments().and_then(|mut matches| {
         let mut cli = Cli::from_arg_matches(&matches)?;
         (cli.command_name, cli.command_matches) = matches.remove_subcommand().unwrap_or_default();
+        cli.definition = command()
+            .find_subcommand(&cli.command_name)
+            .expect("clap has matched this name")
+            .clone();
+
         if cli.global.json {
             cli.global.format = OutputFormat::Json;
         }
