@@ -159,7 +159,7 @@ fn versions_remedies_and_libraries_keep_their_names() {
 fn outputs_keep_their_exit_codes_fields_and_types() {
     let release = Release::newest();
     let mut breaks = Vec::new();
-    for (line, old) in offered(&release).outputs {
+    for (line, mut old) in offered(&release).outputs {
         if line.contains(" -- ") && !CAN_RUN_PROGRAMS {
             continue;
         }
@@ -173,9 +173,18 @@ fn outputs_keep_their_exit_codes_fields_and_types() {
                 }
             }
         }
+        // The release ran on a processor that cannot trap `cpuid`, and that was its programs' only warning.
+        if can_trap_cpuid() {
+            old.paths
+                .retain(|path, _| !path.ends_with("program.warnings[]"));
+        }
         breaks.extend(compare(&line, &old, &new));
     }
     assert_announced(&release, breaks);
+}
+
+fn can_trap_cpuid() -> bool {
+    std::fs::read_to_string("/proc/cpuinfo").is_ok_and(|text| text.contains(" cpuid_fault"))
 }
 
 #[test]
