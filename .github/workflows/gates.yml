@@ -55,7 +55,7 @@ jobs:
         with:
           persist-credentials: false
       - name: Compare the trace hash of each regression seed
-        run: cargo run --locked -- check --seeds-per-scenario 1
+        run: cargo build --locked && .ci/modelled-scenarios target/debug/rebound | xargs target/debug/rebound check --seeds-per-scenario 1
       - name: Compare the pinned digests
         run: .ci/test-selected --locked --test compat -- --include-ignored a_changed_run_needs_a_new_model_version
 

@@ -13,7 +13,7 @@ use rebound_cli::output::{Output, Style};
 use rebound_cli::render::document;
 use rebound_cli::render::text::format::{count, grouped, join_with_or, wrap};
 use rebound_cli::render::text::former_defaults;
-use rebound_cli::render::text::summary::{UNTESTED_RULE, warnings};
+use rebound_cli::render::text::summary::warnings;
 use rebound_cli::writer;
 use rebound_cli::writer::OutputKind;
 use rebound_explore::{
@@ -192,8 +192,8 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         let checks = join_with_or(&holding);
         text.push_str(&wrap(&format!("{result} {checks}: {size}"), "  "));
     }
-    if report.untested_rule {
-        text.push_str(&wrap(UNTESTED_RULE, "  "));
+    if let Some(sentence) = &report.untested {
+        text.push_str(&wrap(sentence, "  "));
     }
     if let Some(stopped) = report.stopped {
         text.push_str(&wrap(&describe_stop(arguments, stopped), "  "));

@@ -24,16 +24,16 @@ fn scenarios_and_regression_files_run() {
         release.expect("run scenarios/cluster.json", &[0]);
         // The old primary accepts writes until Sentinel demotes it.
         let sentinel = release.report("run scenarios/sentinel.json --no-advice", 1);
-        assert_eq!(checks(&sentinel), ["lost-write", "two-primaries"]);
+        assert_eq!(
+            checks(&sentinel),
+            ["lost-write", "stale-read", "two-primaries"]
+        );
         // Exit code 6 is the same findings with another trace, which `--keep` resolves.
-        // The seeds of real servers are skipped, which gives code 3.
-        let has_real_seeds = release
-            .read("scenarios/regressions.json")
-            .contains(r#""server""#);
-        let codes: &[i32] = if has_real_seeds { &[3] } else { &[0, 6] };
-        let checked = release.expect("check --scenarios scenarios -j 1", codes);
+        // Files without expectations and seeds of real servers are skipped, which gives code 3.
+        let checked = release.expect("check --scenarios scenarios -j 1", &[0, 3, 6]);
 
         let text = &checked.stdout;
+        assert_eq!(checked.code == 3, text.contains("skipped  "), "{text}");
         let names_model = text.contains(&format!("in model version {}", release.model()));
         assert_eq!(names_model, !text.contains(" 0 drifted"), "{text}");
         assert!(text.contains(" 0 failed"), "{text}");

@@ -9,6 +9,8 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass
 
 MAX_SILENCE = 1.0
+# The longest pause that counts once the client's other kind of request is served.
+MAX_IDLENESS = 0.25
 # Seconds for the round trips of a connection's setup and of a request.
 TOLERANCE = 0.01
 UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "m": 60}
@@ -95,7 +97,9 @@ def find_gaps(
     streams, gaps, served_between = defaultdict(list), [], []
     for (client, _), request in requests.items():
         streams[client, request.kind, request.shard].append(request)
-    for (client, kind, _), stream in streams.items():
+    for (client, kind, shard), stream in streams.items():
+        others = streams.get((client, "read" if kind == "write" else "write", shard), [])
+        other_ends = [other.end for other in others if other.served and other.end]
         failed, last_served = [], stream[0].start
         for request in [*stream, Request(kind, None, load_ends, math.inf, served=True)]:
             if not request.served:
@@ -111,6 +115,9 @@ def find_gaps(
             elif is_last:
                 low = min(load_ends, last_failure) - start
                 high = run_ends - start
+            idle = [end for end in other_ends if last_failure < end < request.start - MAX_IDLENESS]
+            if failed and idle:
+                low = min(low, min(idle) - start)
             if failed or low > 0.002:
                 high += min(start - last_served, max_silence)
             if failed or not is_last:

@@ -135,7 +135,7 @@ class Replay:
             return
 
         command = self.commands[client, number]
-        if words.startswith("follows "):
+        if words.startswith(("follows ", "does not follow ")):
             command.hops += 1
         elif f"#{number} is served" in words:
             command.ended_at = now

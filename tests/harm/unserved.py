@@ -17,6 +17,7 @@ from statements import Evidence, certain, doubtful
 KEYED_READS = ("GET", "MGET")
 MARGIN = 0.1
 STILL_ASKING = 2 * SECOND
+LONGEST_IDLENESS = SECOND // 4
 
 
 @dataclass
@@ -81,13 +82,14 @@ def outages(replay: Replay, end: int) -> Outages:
         return None
 
     found = Outages(end)
-    for commands in streams.values():
+    for (client, is_read), commands in streams.items():
+        others = streams.get((client, not is_read), [])
         placed = [(command, shard_of(command)) for command in commands]
-        add_certain_outages(found, [c for c, shard in placed if shard is None], commands)
+        add_certain_outages(found, [c for c, shard in placed if shard is None], commands, others)
         for shard in shards:
             surely = [command for command, own in placed if own == shard]
             maybe = [command for command, own in placed if own in (shard, None)]
-            add_certain_outages(found, surely, maybe)
+            add_certain_outages(found, surely, maybe, others)
             add_possible_outages(found, maybe, surely)
     return found
 
@@ -108,11 +110,16 @@ def possible_service(commands: list[Command]) -> list[int]:
     return sorted(served + waiting)
 
 
-def add_certain_outages(found: Outages, starters: list[Command], enders: list[Command]) -> None:
+def add_certain_outages(
+    found: Outages, starters: list[Command], enders: list[Command], others: list[Command]
+) -> None:
+    """`others` are the client's commands of the other kind, whose service may end a pause."""
     # A prompt command ends its own outage at once, so it needs no separate rule.
     served = possible_service(enders)
     ends = [found.end if command.ended_at is None else command.ended_at for command in enders]
     last_asked = max(ends, default=0)
+    other_service = possible_service(others)
+    issued_by_end = {end: command.issued_at for end, command in zip(ends, enders, strict=True)}
 
     for command in starters:
         # A pop that was redirected once may since have waited, undisturbed, for an element.
@@ -122,6 +129,11 @@ def add_certain_outages(found: Outages, starters: list[Command], enders: list[Co
         for since in starts:
             index = bisect_left(served, since)
             until = served[index] if index < len(served) else None
+            next_other = bisect_left(other_service, since)
+            if until is not None and until in issued_by_end and next_other < len(other_service):
+                idle_since = other_service[next_other]
+                if issued_by_end[until] > idle_since + LONGEST_IDLENESS:
+                    until = idle_since
             found.add_certain(command, since, until, last_asked)
 
 

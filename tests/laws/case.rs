@@ -12,6 +12,9 @@ use crate::scenario::Scenario;
 /// The name of the scenario's file.
 pub const FILE: &str = "case.json";
 
+/// The number of seeds of a sweep or a comparison.
+pub const SEEDS: u64 = 2;
+
 /// The name of the run's page.
 pub const PAGE: &str = "case.html";
 
@@ -75,10 +78,15 @@ impl Case {
 
     /// Returns the command line of `subcommand` for this seed and the next one.
     pub fn line_for_seeds(&self, subcommand: &str) -> String {
+        self.line_for_sample(subcommand, SEEDS)
+    }
+
+    /// Returns the command line of `subcommand` for a number of `seeds`, from the case's own.
+    pub fn line_for_sample(&self, subcommand: &str, seeds: u64) -> String {
         let seed = self.seed;
         format!(
             "rebound {subcommand} {FILE} --seeds {seed}..{} -j 1",
-            seed + 2
+            seed + seeds
         )
     }
 

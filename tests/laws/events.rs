@@ -53,7 +53,10 @@ impl Command {
         if let Some(rest) = words.strip_prefix("issues ") {
             self.name = rest.split(' ').next().unwrap_or_default().to_owned();
             self.issued_ns = event.at_ns;
-        } else if let Some(rest) = words.strip_prefix("follows ") {
+        } else if let Some(rest) = ["follows ", "does not follow "]
+            .iter()
+            .find_map(|start| words.strip_prefix(start))
+        {
             self.redirects += 1;
             self.slot = self.slot.or_else(|| moved_slot(rest));
         } else if words.contains("passes all gates") {

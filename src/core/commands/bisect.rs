@@ -20,9 +20,11 @@ use crate::commands::versions::rules::describe_change;
 use crate::exit::{Exit, Failure};
 use crate::interrupts;
 use crate::output::{Output, Style};
+use crate::render::document::{Document, gap, warning};
 use crate::render::text::format::{count, detection_limit, grouped, wrap, wrapped_row};
 use crate::render::text::former_defaults;
 use crate::render::text::own_versions;
+use crate::render::text::summary::{caveats, coverage};
 
 const STOPPED: &str = "\nThe bisection was stopped. It has only the rows that had finished.\n";
 
@@ -35,7 +37,7 @@ pub struct Arguments {
     /// the finding, within a budget of work]
     #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
     seeds: Option<SeedRange>,
-    /// Only this seed
+    /// Bisect the finding of this seed; a fix is still confirmed on further seeds
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     seed: Option<u64>,
     #[command(flatten)]
@@ -83,15 +85,28 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         let ending = if report.stopped { STOPPED } else { "" };
         former_defaults::text(out, &report.former_defaults)
             + &text(out, &report, &options, &suggest)
+            + &list_caveats(out, &report, &options)
             + ending
     })?;
 
     // `same` is the signature of the finding, and is missing if no run has one.
-    Ok(match (&report.same, report.under.inconclusive) {
+    Ok(match (&report.same, report.search.verdicts.inconclusive) {
         (Some(_), _) => Exit::Flagged,
         (None, 0) if !report.stopped => Exit::Clean,
         (None, _) => Exit::Inconclusive,
     })
+}
+
+/// Returns the caveats of the runs under the starting version.
+fn list_caveats(out: &Output, report: &BisectReport, options: &BisectOptions) -> String {
+    if out.quiet() {
+        return String::new();
+    }
+
+    let mut all = caveats::of_sample(&options.plan, options.version, &report.search);
+    all.retain(|caveat| report.former_defaults.notice().as_ref() != Some(caveat));
+    let warnings: Document = all.iter().map(|caveat| warning(caveat)).collect();
+    warnings.below(gap()).text(out.view())
 }
 
 /// Returns the text of the report. `suggest` is the command that looks for an operator's remedies.
@@ -100,10 +115,12 @@ fn text(out: &Output, report: &BisectReport, options: &BisectOptions, suggest: &
     let under = format!("{} under {}", report.scenario, report.under.version);
     let Some(same) = &report.same else {
         let mut text = format!("{under}, seeds {seeds}: nothing found\n");
-        if let Some(limit) = detection_limit(report.seeds - report.under.inconclusive)
-            && !out.quiet()
-        {
-            text += &wrap(&limit, "");
+        if !out.quiet() {
+            let tested = coverage::describe_all(report.search.coverage.iter());
+            let limit = detection_limit(report.search.verdicts.clean);
+            for sentence in tested.into_iter().chain(limit) {
+                text += &wrap(&sentence, "");
+            }
         }
         return text;
     };
@@ -124,7 +141,9 @@ fn text(out: &Output, report: &BisectReport, options: &BisectOptions, suggest: &
     // A turn is a pair of adjacent versions of which only one has the finding.
     for turn in &report.turns {
         let unaffected = report.runs_of(&turn.without);
-        let state = if unaffected.altered > 0 {
+        let state = if unaffected.runs > 0 {
+            "affected in other seeds"
+        } else if unaffected.altered > 0 {
             "affected in another form"
         } else if unaffected.replaced_by.is_some() {
             "with a worse harm instead"
@@ -233,12 +252,12 @@ fn version_rows(report: &BisectReport) -> String {
     let mut has_other_form = false;
     for version in &report.versions {
         let tried = report.runs_of(&version.version);
-        let mut runs = format!("{} of {}", grouped(tried.runs), grouped(report.seeds));
+        let mut runs = format!("{} of {}", grouped(tried.runs), grouped(tried.seeds));
         if tried.altered > 0 {
             runs += &format!(", {} more in another form", grouped(tried.altered));
             has_other_form = true;
         }
-        if tried.inconclusive == report.seeds {
+        if tried.inconclusive == tried.seeds {
             "not judged, because no run was conclusive".clone_into(&mut runs);
         } else if tried.inconclusive > 0 {
             runs += &format!(", {} inconclusive", grouped(tried.inconclusive));
@@ -254,7 +273,7 @@ fn version_rows(report: &BisectReport) -> String {
             "Another form has the same cause, with another owner, harm or order of redirects.";
         text += &wrap(meaning, "  ");
     }
-    if report.seeds > 1 {
+    if report.tried.iter().any(|row| row.seeds > 1) {
         text += "  Counts of clients, commands and redirects are totals over the seeds.\n";
     }
     text
@@ -262,7 +281,6 @@ fn version_rows(report: &BisectReport) -> String {
 
 /// Lists the rules that fix or introduce the finding in isolation, and counts the others.
 fn describe_rules(report: &BisectReport, turn: &BisectedVersionPair) -> String {
-    let seeds = report.seeds;
     let with = &turn.with;
     let without = &turn.without;
     let statement = |words: String, runs: &BisectedVersion| {
@@ -283,8 +301,8 @@ fn describe_rules(report: &BisectReport, turn: &BisectedVersionPair) -> String {
 
         let [changed, reverted] = turn.swapped_names(rule).map(|name| report.runs_of(&name));
         text += &wrap(&describe_change(&rule.rule, with, without), "  ");
-        text += &statement(describe_adoption(changed, with, seeds), changed);
-        text += &statement(describe_reversal(reverted, without, seeds), reverted);
+        text += &statement(describe_adoption(changed, with), changed);
+        text += &statement(describe_reversal(reverted, without), reverted);
     }
 
     if others > 0 {
@@ -295,7 +313,8 @@ fn describe_rules(report: &BisectReport, turn: &BisectedVersionPair) -> String {
 }
 
 /// Describes the `runs` of the affected `version` with a rule of the other one.
-fn describe_adoption(runs: &BisectedVersion, version: &str, seeds: u64) -> String {
+fn describe_adoption(runs: &BisectedVersion, version: &str) -> String {
+    let seeds = runs.seeds;
     let (state, number) = if runs.runs > 0 {
         ("still fails", runs.runs)
     } else if runs.altered > 0 {
@@ -306,7 +325,11 @@ fn describe_adoption(runs: &BisectedVersion, version: &str, seeds: u64) -> Strin
         let harm = describe_harm(runs);
         return format!("this change gives {version} a worse harm instead. {harm}");
     } else {
-        return format!("this change fixes {version}. {}", describe_harm(runs));
+        return format!(
+            "this change fixes {version} in {}. {}",
+            count(seeds, "run"),
+            describe_harm(runs)
+        );
     };
     format!("with this change, {version} {state} in {number} of {seeds} runs:")
 }
@@ -317,7 +340,8 @@ fn describe_harm(runs: &BisectedVersion) -> String {
 }
 
 /// Describes the `runs` of the unaffected `version` with a rule of the affected one.
-fn describe_reversal(runs: &BisectedVersion, version: &str, seeds: u64) -> String {
+fn describe_reversal(runs: &BisectedVersion, version: &str) -> String {
+    let seeds = runs.seeds;
     match (runs.runs, runs.altered) {
         (0, 0) if runs.is_not_judged() => format!("without it, {version} is inconclusive:"),
         (0, 0) => format!("reverting it does not break {version}:"),

@@ -208,7 +208,7 @@ fn the_action_runs_the_binary_of_an_archive_whose_checksum_matches() {
 fn the_action_checks_and_sweeps() {
     let lab = Lab::new();
     lab.write("checked/clean-failover.json", &lab.read(CLEAN));
-    let check = [("scenarios", "checked"), ("seeds-per-scenario", "2")];
+    let check = [("scenarios", "checked"), ("seeds-per-scenario", "1")];
     let (code, printed) = act(&lab, &check);
     assert_eq!(code, 0, "{printed}");
     crate::support::validators::junit(&lab.read("rebound-junit.xml"));

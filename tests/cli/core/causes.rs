@@ -21,7 +21,7 @@ fn every_command_takes_a_shrunk_run() {
     assert!(
         ended
             .stdout
-            .contains("after        1 client, 2 nodes, 2 steps, 0 choices, 1 command")
+            .contains("after        1 client, 2 nodes, 1 step, 0 choices, 1 command")
     );
     let last = ended.stdout.lines().last().expect("a last line");
     assert_eq!(last, "rebound replay small/one.json --seed 1");

@@ -274,7 +274,7 @@ fn a_combination_has_one_name() {
     assert_eq!(listed["remedies"].as_array().map(Vec::len), Some(2));
     let (code, run) = lab.json(&["run", SLOW, "--version", written]);
     assert_eq!((code, &run["behaviour"]), (0, &Value::from(canonical)));
-    let (code, run) = lab.json(&["run", SLOW, "--version", "none+epoch-redirect"]);
+    let (code, run) = lab.json(&["run", SLOW, "--version", "none+merged"]);
     assert_eq!((code, &run["hops"]["max_chain"]), (0, &Value::from(1)));
     let (code, _) = lab.json(&["run", SLOW, "--version", "none", "--no-advice"]);
     assert_eq!(code, 1);

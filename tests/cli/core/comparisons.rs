@@ -384,8 +384,7 @@ timeline: [{at: 1s, do: {clog: {from: b, to: a, both_ways: true, lasts: 1s}}}]
     assert_eq!(column["verdicts"]["clean"], 1, "{column}");
     assert_eq!(column["figures"]["stale-reads"]["max"], 0);
 
-    // The replay command of a comparison has this override.
-    let replay = ["run", "s.yaml", "--set", "stale-read=yes", "--no-advice"];
+    let replay = ["run", "s.yaml", "--no-advice"];
     assert_eq!(lab.json(&replay).0, 0);
 
     let stated = lab.read("s.yaml") + "checks: {stale-read: {enabled: true}}";

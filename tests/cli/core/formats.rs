@@ -220,7 +220,7 @@ fn passing_items_are_reported_without_a_result() {
     let cases = suites.suites[0].cases.iter();
     let names: Vec<_> = cases.map(|case| &*case.original_name).collect();
     assert!(names.contains(&"lost-write under 8.0.1"), "{names:?}");
-    assert!(!names.iter().any(|name| name.starts_with("stale-read")));
+    assert!(!names.iter().any(|name| name.starts_with("stale-redirect")));
     assert_eq!(names.last(), Some(&"verdict under 8.0.1"));
     assert!(sarif(&lab.read("s.json")).is_empty());
     assert!(

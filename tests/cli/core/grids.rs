@@ -116,7 +116,7 @@ fn a_rule_that_no_request_met_is_not_called_clean() {
     for part in [
         "It takes 6 seeds",
         "No choice is clean in every case",
-        "no request tested the hand-over",
+        "Left out, because a part of the rule never ran: rule=refuse",
     ] {
         assert!(text.contains(part), "{text}");
     }

@@ -170,16 +170,18 @@ fn an_entry_of_another_model_is_compared_if_it_has_its_harm() {
 
 #[test]
 fn the_same_check_with_another_cause_fails() {
-    let errors = |step: &str| {
+    let errors = |min_replicas: u32, more_steps: &str| {
+        let command = format!("CONFIG SET min-replicas-to-write {min_replicas}");
         let library = "{preset: no-capa, dial_attempts: 1, timeout_resends: 0}";
         format!(
             "name: s\nnodes: [{{name: a}}]\nconfig: {{persistence: everything}}\n\
              clients: [{{name: app, library: {library}, workload: {{mix: {{set: 1}}}}}}]\n\
-             timeline: [{{at: 800ms, do: {step}}}]\nphases: {{faults_until: 1s, load_until: 1s}}\n"
+             timeline: [{{at: 800ms, do: {{command: {{node: a, run: [{command}]}}}}}}{more_steps}]\n\
+             phases: {{faults_until: 1s, load_until: 1s}}\n"
         )
     };
-    let read_only = errors("{command: {node: a, run: [CONFIG SET min-replicas-to-write 1]}}");
-    let crash = errors("{crash: {node: a}}");
+    let read_only = errors(1, "");
+    let crash = errors(0, ", {at: 801ms, do: {crash: {node: a}}}");
 
     let lab = keep(&read_only, 1);
     let text = check(&lab, &crash, 1).stdout;
@@ -212,7 +214,7 @@ fn a_seed_that_moves_by_chance_does_not_fail_but_a_longer_timer_does() {
         texts += &check(&lab, &renamed, 6).stdout;
     }
     assert!(texts.contains("so it may be chance"), "{texts}");
-    assert!(texts.contains("has bounce now."), "{texts}");
+    assert!(texts.contains("by the entry's schedule"), "{texts}");
     assert!(!texts.contains("That is an improvement."), "{texts}");
 
     let slow = LOSSY.replace("network: {", "network: {tcp: {rto_min: 1s}, ");

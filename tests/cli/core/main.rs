@@ -6,6 +6,7 @@ mod charts;
 mod commands;
 mod comparisons;
 mod counterfactuals;
+mod coverage;
 mod deciding_facts;
 mod deployments;
 mod diagrams;

@@ -130,7 +130,7 @@ fn a_kept_entry_reproduces_its_finding_after_the_seed_has_lost_it() {
     let lab = Lab::empty();
     // Only seeds that draw the crash have a finding.
     let scenario = json!({
-        "name": "rare", "nodes": [{"name": "a"}],
+        "name": "rare", "version": "8.0.1", "nodes": [{"name": "a"}],
         "faults": {"may": [{"chance": "50%", "between": ["1s", "2s"], "do": {"crash": {"node": "a"}}}]}
     });
     lab.write("scenarios/rare.json", &scenario.to_string());

@@ -63,7 +63,7 @@ const CURES: &[Claim] = &[
     ("demote-when-connected", "plain writes wait", "target-unreachable", ERRORS, Ends),
     ("idempotent-promotion", "two primaries after a lost", "psync-reply-lost", TWO_PRIMARIES, Ends),
     ("checked-promotion", "an old snapshot", "target-restarts-old-snapshot", Check("lost-write"), Ends),
-    ("epoch-redirect", "redirect loops between two replicas", "replicaof-primary-first", BOUNCE, Ends),
+    ("epoch-redirect", "thousands of redirects become tens", "replicaof-primary-first", Figure("longest-chain"), Ends),
     ("bounce-guard", "thousands of redirects become tens", "replicaof-primary-first", Figure("longest-chain"), Ends),
     ("curable-refusals", "elections that repeat without a pause", "cluster-refused-after-restart", Epoch, Ends),
     ("no-late-votes", "votes of an earlier one", "cluster-late-votes", Check("unvoted-election"), Ends),
@@ -108,6 +108,7 @@ const LEAVES: &[Claim] = &[
     ("unblock-at-completion", "UNBLOCKED", "blocked-clients", ERRORS, Stays),
     ("target-holds", "nodes that do not learn of it", "chained-replica", BOUNCE, Stays),
     ("idempotent-promotion", "after ABORT", "abort-after-promotion", TWO_PRIMARIES, Stays),
+    ("epoch-redirect", "receives and ignores", "replicaof-primary-first", BOUNCE, Stays),
     ("epoch-redirect", "a replica of a replica", "chained-replica", BOUNCE, Stays),
     ("bounce-guard", "more than one redirect", "replicaof-primary-first", BOUNCE, Stays),
 ];

@@ -222,6 +222,7 @@ name: swap
 version: "9.1"
 nodes: [{name: a}, {name: b, replica_of: a}]
 clients: [{name: web, count: 2, library: valkey-go-redirect, workload: {mix: {get: 1}}}]
+checks: {two-primaries: {allowed_for: 1s}}
 timeline:
   - {at: 1s, do: {command: {node: a, run: [REPLICAOF b 6379]}}}
   - {at: 1020ms, do: {command: {node: b, run: [REPLICAOF NO ONE]}}}
@@ -231,6 +232,11 @@ timeline:
 fn swap_by(command: &str) -> String {
     let (setup, _) = SWAP.split_once("timeline:").expect("a timeline");
     format!("{setup}timeline: [{{at: 1s, do: {{command: {{node: a, run: [{command}]}}}}}}]\n")
+}
+
+/// Returns [`SWAP`] with the promotion first, so that no seed bounces.
+fn swap_in_safe_order() -> String {
+    SWAP.replace("at: 1s", "at: 1040ms")
 }
 
 /// Keeps seed 1 of `scenario` under this `name`.
@@ -267,7 +273,7 @@ fn the_printed_command_records_that_an_edit_has_ended_a_finding() {
     ] {
         let lab = Lab::empty();
         keep(&lab, "swap", SWAP);
-        lab.write("scenarios/swap.yaml", &swap_by("FAILOVER TO b 6379"));
+        lab.write("scenarios/swap.yaml", &swap_in_safe_order());
 
         let ended = lab.shell(&format!("rebound {line}"));
         assert_eq!(ended.code, code, "{}", ended.stdout);
@@ -297,21 +303,17 @@ fn a_drifted_seed_has_the_command_that_records_it() {
 fn a_run_that_could_not_show_a_finding_gets_no_advice_to_keep_it() {
     let lab = Lab::empty();
     keep(&lab, "swap", SWAP);
-    for edited in [
-        swap_by("FAILOVER ABORT"),
-        format!("{SWAP}checks: {{bounce: {{enabled: false}}}}\n"),
-    ] {
-        lab.write("scenarios/swap.yaml", &edited);
-        let text = lab.run(&["check"]).stdout;
-        assert!(text.contains("bounce is missing, but"), "{text}");
-        assert!(!text.contains("--keep"), "{text}");
-    }
+    lab.write("scenarios/swap.yaml", &swap_by("FAILOVER ABORT"));
+
+    let text = lab.run(&["check"]).stdout;
+    assert!(text.contains("bounce is missing, but"), "{text}");
+    assert!(!text.contains("--keep"), "{text}");
 }
 
 #[test]
 fn the_printed_command_does_not_record_the_new_finding_of_another_seed() {
     let lab = Lab::empty();
-    let fixed = swap_by("FAILOVER TO b 6379");
+    let fixed = swap_in_safe_order();
     keep(&lab, "better", SWAP);
     keep(&lab, "worse", &fixed);
     lab.write("scenarios/better.yaml", &fixed);

@@ -121,6 +121,9 @@ fn every_built_in_scenario_states_its_format() {
     let folder = &format!("{ROOT}/scenarios");
     for entry in std::fs::read_dir(folder).expect("a folder") {
         let path = entry.expect("an entry").path();
+        if path.ends_with("schedules") {
+            continue;
+        }
         let text = std::fs::read_to_string(&path).expect("a text");
         let is_scenario = !path.ends_with("regressions.json");
         assert_eq!(

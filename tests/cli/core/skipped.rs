@@ -18,6 +18,12 @@ fn write_scenario(lab: &Lab, name: &str, expect: Value) {
     lab.write(&format!("scenarios/{name}.json"), &scenario.to_string());
 }
 
+/// Returns the exit code and the JSON of a `check`, which explains a doubt on standard error.
+fn checked(lab: &Lab, line: &str) -> (i32, Value) {
+    let ended = lab.shell(&format!("rebound {line} --json"));
+    (ended.code, serde_json::from_str(&ended.stdout).unwrap())
+}
+
 #[test]
 fn the_model_ignores_expectations_of_servers_and_every_format_names_what_was_skipped() {
     let lab = Lab::empty();
@@ -30,8 +36,8 @@ fn the_model_ignores_expectations_of_servers_and_every_format_names_what_was_ski
 
     write_scenario(&lab, "both", json!([real, {"verdict": "clean"}]));
     let line = "check --junit out.xml --sarif out.sarif --summary out.md --html out.html";
-    let (code, report) = lab.json(&line.split(' ').collect::<Vec<_>>());
-    assert_eq!((code, &report["totals"]["passed"]), (0, &json!(1)));
+    let (code, report) = checked(&lab, line);
+    assert_eq!((code, &report["totals"]["passed"]), (3, &json!(1)));
     let skipped = json!([{"file": "scenarios/real.json", "reason": REASON}]);
     assert_eq!(report["skipped"], skipped);
     assert_valid(&lab, "check", &report);
@@ -77,11 +83,11 @@ fn a_wrong_expectation_of_servers_is_named() {
     }
 }
 
-/// Runs a passing `check`, and returns what it says in each format.
+/// Runs a `check` that is left in doubt, and returns what it says in each format.
 fn every_format(lab: &Lab) -> Vec<String> {
     let text = lab
         .shell("rebound check --junit out.xml --sarif out.sarif --summary out.md --html out.html");
-    assert_eq!(text.code, 0, "{}", text.stderr);
+    assert_eq!(text.code, 3, "{}", text.stderr);
     crate::support::validators::junit(&lab.read("out.xml"));
     crate::support::validators::sarif(&lab.read("out.sarif"));
 
@@ -110,7 +116,10 @@ fn a_file_with_nothing_to_check_is_named_in_every_format() {
         );
     }
     assert_eq!(
-        lab.json(&["check"]).1["skipped"].as_array().unwrap().len(),
+        checked(&lab, "check").1["skipped"]
+            .as_array()
+            .unwrap()
+            .len(),
         2
     );
 }
@@ -127,10 +136,11 @@ fn a_seed_of_another_version_has_a_warning_until_its_command_is_run() {
         assert!(output.contains("8.0.0-rc1"), "{output}");
     }
 
-    let (_, report) = lab.json(&["check"]);
+    let (_, report) = checked(&lab, "check");
     lab.shell(report["warnings"][0]["command"].as_str().unwrap());
     let ended = lab.shell("rebound check --junit out.xml --summary out.md");
     assert!(!ended.stdout.contains("warning"), "{}", ended.stdout);
+    assert_eq!(ended.code, 0, "{}", ended.stderr);
     let junit = lab.read("out.xml");
     assert_eq!(junit.matches("still flagged, as recorded").count(), 2);
     let summary = lab.read("out.md");

@@ -169,11 +169,11 @@ fn a_report_says_how_many_requests_met_the_hand_over() {
         swept["hand_overs"],
         json!({"total": 3, "met": 3, "requests": 21})
     );
-    assert!(text("run pair.json").contains(" requests met the hand-over."));
+    assert!(text("run pair.json").contains(" in the hand-over)"));
 
     for command in ["run", "sweep --seeds 0..3"] {
         let early = text(&format!("{command} pair.json --set arrive=0"));
-        assert!(early.contains("The hand-over was not tested"), "{early}");
+        assert!(early.contains("No request met the "), "{early}");
     }
 }
 
@@ -229,10 +229,9 @@ fn a_rule_that_serves_reads_is_checked_for_stale_ones() {
     assert_eq!(code, 0, "{text}");
     assert_eq!(rebound(&lab, "run small.json --no-advice").0, 1);
 
-    // The check stays on in the run that blames the rule.
     for command in ["run", "cause"] {
         let (_, text) = rebound(&lab, &format!("{command} pair.json"));
-        assert!(text.contains("rule=none --set stale-read=yes"), "{text}");
+        assert!(text.contains("--set rule=none"), "{text}");
     }
 }
 

@@ -73,7 +73,7 @@ fn a_state_explosion_stops_at_the_memory_limit_with_an_estimate() {
 fn the_help_lists_only_the_supported_checks() {
     let help = Lab::new().run(&["explore", "--help"]).stdout;
     assert!(help.contains("error-surfaced"), "{help}");
-    assert!(!help.contains("stale-read"), "{help}");
+    assert!(!help.contains("duplicate-write"), "{help}");
 }
 
 #[test]
@@ -88,8 +88,8 @@ fn input_that_cannot_be_explored_is_refused() {
     for (arguments, words) in [
         (&["cluster.json"][..], "c has a cluster"),
         (
-            &[CLEAN, "--check", "stale-read"],
-            "model checking does not support stale-read",
+            &[CLEAN, "--check", "duplicate-write"],
+            "model checking does not support duplicate-write",
         ),
         (&[CLEAN, "--clients", "9"], "--clients"),
         (&[CLEAN, "--browse", &port], "cannot be opened"),

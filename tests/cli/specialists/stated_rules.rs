@@ -118,7 +118,7 @@ fn a_rule_that_applied_to_no_request_does_not_pass() {
 
     let (code, text) = rebound(&lab, "run pair.json --set 'rule=after: redirect'");
     assert_eq!(code, 0, "{text}");
-    assert!(text.contains("The stated rule applied to "), "{text}");
+    assert!(text.contains(r#""after: redirect" applied to "#), "{text}");
 }
 
 #[test]
@@ -126,4 +126,14 @@ fn explore_passes_a_rule_that_applies() {
     let lab = pair(json!({"rule": "hand-over: hold"}));
     let (code, text) = rebound(&lab, "explore pair.json --clients 1 --commands 1");
     assert_eq!(code, 0, "{text}");
+}
+
+#[test]
+fn explore_finds_a_stale_read_only_under_a_rule_that_allows_one() {
+    let lab = pair(json!({}));
+    let explore = "explore pair.json --clients 2 --commands 1 --check stale-read";
+    assert_eq!(rebound(&lab, explore).0, 0);
+
+    let (code, text) = rebound(&lab, &format!("{explore} --set 'rule=after reads: serve'"));
+    assert_eq!(code, 1, "{text}");
 }

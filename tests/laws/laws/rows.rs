@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::Law;
-use crate::case::Case;
+use crate::case::{Case, SEEDS};
 use crate::judgement::{Judgement, Judgements};
 use crate::program::CommandFailure;
 use crate::reports::{Signature, Sweep, Verdicts};
@@ -59,6 +59,7 @@ struct OwnVersion {
 struct BisectedRow {
     #[serde(rename = "behaviour")]
     version: String,
+    seeds: u64,
     runs: u64,
     inconclusive: u64,
 }
@@ -116,12 +117,10 @@ fn judge(case: &Case, judgements: &mut Judgements) -> Result<(), CommandFailure>
     Ok(())
 }
 
-fn sweep_line(case: &Case, version: &str) -> String {
+fn sweep_line(case: &Case, version: &str, seeds: u64) -> String {
     let version = shell_words::quote(version);
-    format!(
-        "{} --no-advice --version {version}",
-        case.line_for_seeds("sweep")
-    )
+    let sweep = case.line_for_sample("sweep", seeds);
+    format!("{sweep} --no-advice --version {version}")
 }
 
 fn judge_bisection(case: &Case, judgements: &mut Judgements) -> Result<(), CommandFailure> {
@@ -134,7 +133,7 @@ fn judge_bisection(case: &Case, judgements: &mut Judgements) -> Result<(), Comma
         if !case.has_turn(index, 5) {
             continue;
         }
-        let line = sweep_line(case, &row.version);
+        let line = sweep_line(case, &row.version, row.seeds);
         let sweep: Sweep = case.folder.json(&line)?;
         let altered = bisection
             .tried
@@ -218,11 +217,7 @@ fn judge_comparison(case: &Case, judgements: &mut Judgements) -> Result<(), Comm
     judgements.add(OWN, names_own_versions(case, table.own_versions.as_ref()));
 
     for (column, row) in scenario.versions.iter().zip(&table.rows) {
-        let mut line = sweep_line(case, &column.version);
-        // Only a comparison has this check on by default.
-        if column.findings.contains_key("stale-read") {
-            line += " --set stale-read=yes";
-        }
+        let line = sweep_line(case, &column.version, SEEDS);
         let sweep: Sweep = case.folder.json(&line)?;
 
         let findings = column.findings.iter();

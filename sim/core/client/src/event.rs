@@ -141,7 +141,7 @@ pub enum ClientEvent {
         /// The time since the command was issued.
         took: Duration,
     },
-    /// A client follows a redirect.
+    /// A command has received a redirect.
     Hop {
         /// The command's sequence number within its client.
         command: u32,
@@ -153,12 +153,15 @@ pub enum ClientEvent {
         to: Addr,
         /// The kind of redirect.
         via: RedirectKind,
-        /// The number of redirects that this command has followed, including this one.
+        /// The number of redirects that this command has received, including this one.
         hops: u32,
         /// True if the target had already redirected this command.
         bounce: bool,
         /// The replication status of the redirecting node.
         belief: ReplicationStatus,
+        /// False if the client gives up, or discards the redirect. Left out of the trace hash,
+        /// which covers the next request.
+        is_followed: bool,
     },
     /// A client ignores a redirect with a stale epoch. It resends to the same node later.
     Ignored {
@@ -196,7 +199,7 @@ pub enum ClientEvent {
         outcome: CommandOutcome,
         /// The command's sequence number within its client.
         command: u32,
-        /// The number of redirects that it followed.
+        /// The number of redirects that it received.
         hops: u32,
         /// The number of redirects to a node that had already redirected it.
         bounces: u32,
@@ -217,7 +220,7 @@ pub enum ClientEvent {
 hashed!(enum ClientEvent {
     Issued { command, kind; not writes = WriteRange::NONE, not keys = WrittenKeys::one(0), not queued_us = 0 },
     Element { command, key; not from = Addr(0), not value = StoredValue::Absent, not took = Duration::ZERO },
-    Hop { command, kind, from, to, hops, bounce, belief, via },
+    Hop { command, kind, from, to, hops, bounce, belief, via; not is_followed = true },
     Ignored { command, kind, from, to, said, known },
     Ended {
         command, kind, hops, bounces, took, writes, outcome;

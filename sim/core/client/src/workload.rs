@@ -155,6 +155,11 @@ pub(crate) enum WorkloadCommandKind {
 }
 
 impl CommandMix {
+    /// Returns whether the mix has a command that only reads keys.
+    pub fn reads_values(&self) -> bool {
+        self.get > 0 || self.mget > 0 || self.eval > 0
+    }
+
     /// Returns the name of each command, as scenarios spell it, with its frequency.
     pub fn shares(&self) -> impl Iterator<Item = (&'static str, u32)> {
         WorkloadCommandKind::ALL

@@ -455,7 +455,7 @@ fn a_redirect_to_its_own_name_traps_connected_clients() {
         };
         assert!(errors("stays") > 100);
         assert_eq!(errors("reconnects"), 0);
-        let why = "The command got 16 redirects in a row (`a` → `a` → `a` → …). \
+        let why = "The command got 17 redirects in a row (`a` → `a` → `a` → …). \
                    `a` sent the client to shard-a:6379, which had led to `a2` since 1.";
         assert!(
             report

@@ -270,11 +270,14 @@ impl<M: Copy> Network<M> {
         *present = *present - extra;
     }
 
-    /// Suspends the profiles' delays for everything sent from now on, in both directions, or
-    /// restores them.
-    pub fn set_instant(&mut self, from: HostId, to: HostId, is_instant: bool) {
-        let path = self.paths.index(from, to);
-        self.paths.faults_mut(path).is_instant = is_instant;
+    /// Suspends the profiles' delays and losses on `paths` for everything sent from now on, in both
+    /// directions, or restores them.
+    pub fn set_instant(&mut self, paths: impl Iterator<Item = (HostId, HostId)>, is_instant: bool) {
+        for (from, to) in paths {
+            let path = self.paths.index(from, to);
+            self.paths.faults_mut(path).is_instant = is_instant;
+        }
+        self.paths.forget_ended_faults();
     }
 
     /// Overrides the loss probability of both directions for future segments. `None` restores the

@@ -57,7 +57,7 @@ impl HostPairPath {
 }
 
 /// The active faults of a path.
-#[derive(Copy, Clone)]
+#[derive(Copy, Clone, PartialEq)]
 pub(super) struct PathFaults {
     path: u32,
     /// The number of active cuts in each direction.
@@ -66,7 +66,7 @@ pub(super) struct PathFaults {
     pub clogs: [u32; 2],
     /// Additional one-way delay.
     pub extra: Duration,
-    /// `true` if the profile's delay does not apply.
+    /// `true` if the profile's delay and losses do not apply.
     pub is_instant: bool,
     /// A loss probability that overrides the profile's.
     pub loss: Option<Probability>,
@@ -246,6 +246,14 @@ impl PathTable {
         &mut self.faults[*entry as usize]
     }
 
+    /// Frees the entries of faults if none is active, so that later draws skip their lookup.
+    pub(crate) fn forget_ended_faults(&mut self) {
+        let has_ended = |faults: &PathFaults| *faults == PathFaults::none(faults.path);
+        if self.faults.iter().all(has_ended) {
+            self.heal();
+        }
+    }
+
     /// Removes all faults.
     pub(crate) fn heal(&mut self) {
         for faults in self.faults.drain(1..) {
@@ -287,10 +295,12 @@ impl PathTable {
         let delay = RandomChoicePurpose::from(DELAYS[direction.index()]).part_of(conn.number());
         let mut latency = chooser.sample(route.latency_stream, delay, &profile.latency);
         let mut probability = profile.loss;
+        let mut is_lossless = false;
         if self.has_had_faults() {
             let faults = self.faults(path);
             if faults.is_instant {
                 latency = Duration::ZERO;
+                is_lossless = faults.loss.is_none();
             }
             latency += faults.extra;
             probability = faults.loss.unwrap_or(probability);
@@ -306,6 +316,9 @@ impl PathTable {
             let draw = |raw| u64::from(consecutive_losses(raw, probability));
             chooser.number(stream, topic, u64::from(MAX_LOSSES), draw) as u32
         };
+
+        // An instant path makes the same draws, so that it shifts none of the later ones.
+        let losses = if is_lossless { 0 } else { losses };
         SegmentRandomDraws { latency, losses }
     }
 

@@ -115,14 +115,10 @@ impl Situation<'_> {
             Edit::Clients { label, parameters } => self.fit_to_clients(remedy, label, parameters),
             Edit::Recipe => return self.fit_recipes(remedy),
             Edit::Proposal(rules) => self.fit_proposal(remedy, rules),
-            Edit::NoRule => {
-                let removal = self.plan.rule_removal().into_iter();
-                let settings = removal.map(|(key, value)| SettingEdit::new(key, value));
-                Some(Change {
-                    settings: settings.collect(),
-                    ..self.change(remedy, "rule=none".to_owned())
-                })
-            }
+            Edit::NoRule => Some(Change {
+                settings: vec![SettingEdit::new("rule", "none")],
+                ..self.change(remedy, "rule=none".to_owned())
+            }),
             Edit::InWords => None,
         };
         change.into_iter().collect()

@@ -35,7 +35,6 @@ pub fn find(
     };
     let executor = RerunExecutor {
         schedule: case.schedule.as_ref(),
-        flags_stale_reads: false,
         interruption: Interruption::NEVER,
     };
     run.fix(&executor, budget)
@@ -44,17 +43,12 @@ pub fn find(
 pub(crate) struct RerunExecutor<'a> {
     /// The recorded choices of the run that needs a fix.
     pub schedule: Option<&'a Arc<RecordedRandomChoices>>,
-    /// True if the runs belong to a comparison, which turns `stale-read` on.
-    pub flags_stale_reads: bool,
     pub interruption: Interruption,
 }
 
 impl RerunExecutor<'_> {
     fn spec(&self, run: &PlannedRun) -> RunSpec {
         let mut spec = RunSpec::new(Arc::clone(&run.plan), run.version, run.seed);
-        if self.flags_stale_reads {
-            spec.plan = run.plan.with_stale_read_check();
-        }
         if run.keeps_choices {
             spec.schedule = self.schedule.cloned();
         }

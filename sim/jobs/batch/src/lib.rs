@@ -37,6 +37,7 @@ pub mod fix;
 pub mod own_versions;
 pub mod row_changes;
 pub mod saved_seed;
+pub mod scenario_traits;
 pub mod schedule;
 mod selected_finding;
 pub mod shrink;

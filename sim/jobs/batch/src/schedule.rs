@@ -85,7 +85,7 @@ fn from_regression_file(path: &Path, case: &RunSpec) -> Result<Schedule, Error> 
 
     let mut candidates = pinned.chain(retested);
     candidates
-        .find_map(|entry| entry.schedule.clone())
+        .find_map(|entry| entry.schedule_for(&case.plan))
         .ok_or_else(|| {
             Error::Input(format!(
                 "{} has no entry with a schedule for {}, seed {}: check --seed and --set",

@@ -64,7 +64,7 @@ fn issue_821_is_one_client_and_one_failover() {
     } = report.after;
     assert_eq!(
         (clients, nodes, steps, choices, commands),
-        (1, 2, 2, 0, 1),
+        (1, 2, 1, 0, 1),
         "{}",
         report.text()
     );

@@ -162,17 +162,26 @@ impl PairedHarmTally {
         self.0.get(&harm).copied().unwrap_or_default()
     }
 
-    /// Returns whether some total is notably lower after the change, even if chance can explain that.
-    pub fn has_lower_total(&self) -> bool {
-        self.0.iter().any(|(harm, tally)| {
-            let [before, after] = tally.totals;
-            let margin = if *harm == Harm::LongOutage {
-                Margin::NOTABLE_WAIT
-            } else {
-                Margin::TOTAL_OF_SEEDS
-            };
-            margin.is_worse(before, after)
-        })
+    /// Returns whether the total of `harm` is notably lower after the change, even if chance can
+    /// explain that.
+    pub fn has_lower_total(&self, harm: Harm) -> bool {
+        let [before, after] = self.of(harm).totals;
+        let margin = if harm == Harm::LongOutage {
+            Margin::NOTABLE_WAIT
+        } else {
+            Margin::TOTAL_OF_SEEDS
+        };
+        margin.is_worse(before, after)
+    }
+
+    /// Returns whether `harm` has clearly fallen in more runs than chance explains.
+    pub fn has_fallen(&self, harm: Harm) -> bool {
+        let FigureTally { risen, fallen, .. } = self.of(harm);
+        let moves = PairedVerdicts {
+            gone: fallen,
+            new: risen,
+        };
+        moves.is_fall()
     }
 
     fn changes(&self) -> Vec<HarmChange> {

@@ -35,8 +35,8 @@ pub fn is_conclusive(run: &RunReport) -> bool {
 /// Returns whether a run of `plan` shows that `check` has nothing to find. A run whose failover
 /// never happened, or whose check was off, has no finding either, but shows nothing.
 pub fn rules_out(check: CheckId, plan: &Plan, run: &RunReport) -> bool {
-    let can_find = plan.checks.is_enabled(check)
-        && (run.real_servers.is_some() || !check.needs_real_servers());
+    let can_find =
+        plan.has_check(check) && (run.real_servers.is_some() || !check.needs_real_servers());
 
     // That check is silent about a long outage if another one has flagged the run.
     let hides_outage = check == CheckId::LongOutage

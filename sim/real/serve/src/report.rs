@@ -109,7 +109,8 @@ impl WireTrafficReport {
         }
 
         let checks = &config.plan.checks;
-        let checks_history = checks.stale_read.enabled || checks.linearizability.enabled;
+        let checks_history =
+            checks.stale_read.enabled == Some(true) || checks.linearizability.enabled;
         WireTrafficReport {
             clients,
             unknown_commands,

@@ -4,7 +4,7 @@ use rebound_engine::Duration;
 use rebound_net::{ConnectFailure, HostId};
 use rebound_sim::client::{ClientEvent, CommandOutcome, Context, Effect, Input, ReadResult};
 use rebound_sim::results::CheckId;
-use rebound_sim::valkey::{Command, CommandKind, Message, StoredValue};
+use rebound_sim::valkey::{Command, CommandKind, GateVerdict, Message, StoredValue};
 
 use crate::transition::TransitionExecutor;
 use crate::wire::{ConnectionDirection, ConnectionOpener};
@@ -104,6 +104,8 @@ impl TransitionExecutor<'_> {
     fn observe_event(&mut self, client: u8, event: ClientEvent) {
         // `wait` fires timers until one has an effect, and a client's event counts as one.
         self.busy = true;
+        self.observe_freshness(client, event);
+
         let checks = &self.scenario.plan.checks;
         match event {
             ClientEvent::Issued { .. } => {
@@ -134,7 +136,12 @@ impl TransitionExecutor<'_> {
                     }
                 }
 
+                let state = &mut self.state.clients[usize::from(client)];
+                let is_only_fault = self.scenario.needs_failover_for_errors
+                    && !std::mem::take(&mut state.has_met_failover)
+                    && !matches!(outcome, CommandOutcome::Error(_) | CommandOutcome::Redirect);
                 if let Some(code) = outcome.code()
+                    && !is_only_fault
                     && !checks
                         .error_surfaced
                         .ignore
@@ -148,6 +155,17 @@ impl TransitionExecutor<'_> {
             | ClientEvent::Element { .. }
             | ClientEvent::Heard { .. }
             | ClientEvent::SubscriptionLost { .. } => {}
+        }
+    }
+
+    /// Records a node's decision about a request of the client at `peer`.
+    pub(crate) fn observe_gate(&mut self, peer: HostId, verdict: GateVerdict) {
+        let client = peer.0.checked_sub(self.state.nodes.len() as u32);
+        if self.scenario.needs_failover_for_errors
+            && verdict != GateVerdict::Passed
+            && let Some(client) = client
+        {
+            self.state.clients[client as usize].has_met_failover = true;
         }
     }
 

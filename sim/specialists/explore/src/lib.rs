@@ -38,6 +38,7 @@
 mod bounds;
 mod clients;
 mod describe;
+mod freshness;
 mod interned;
 mod model;
 mod output;

@@ -10,6 +10,7 @@ use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{NodeId, Server, WriteId};
 use stateright::{Model, Property};
 
+use crate::freshness::ValueSet;
 use crate::interned::Interned;
 use crate::scenario::{MAX_WRITES, START_TIME, UntimedScenario};
 use crate::state::{
@@ -84,6 +85,8 @@ impl ScenarioStateSpace {
             is_removed: false,
             program: 0,
             next_write: WriteId(index as u32 * writes_per_client),
+            outdated: ValueSet::default(),
+            has_met_failover: false,
         };
 
         let mut state = ModelCheckerState {
@@ -93,6 +96,7 @@ impl ScenarioStateSpace {
                 losses: bounds.losses,
                 crashes: bounds.crashes,
                 waits: bounds.waits,
+                hold_waits: self.scenario.hold_waits,
             },
             until: Time::NEVER,
             ..ModelCheckerState::default()
@@ -233,7 +237,8 @@ impl Model for ScenarioStateSpace {
         }
 
         // Time may pass if nothing else can happen, or if the bounds allow another wait.
-        if (idle || state.remaining_faults.waits > 0) && state.now < state.until {
+        let may_wait = state.remaining_faults.waits > 0 || state.may_wait_for_hold();
+        if (idle || may_wait) && state.now < state.until {
             steps.push(SearchStep::Wait);
         }
 
@@ -286,6 +291,7 @@ const PREDICATES: [StatePredicate; CHECKS.len()] = [
     |all, state| all.check_holds(state, CHECKS[2]),
     |all, state| all.check_holds(state, CHECKS[3]),
     |all, state| all.check_holds(state, CHECKS[4]),
+    |all, state| all.check_holds(state, CHECKS[5]),
 ];
 
 impl ScenarioStateSpace {

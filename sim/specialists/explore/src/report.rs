@@ -34,9 +34,12 @@ pub struct ExploreReport {
     /// complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<EarlyStopDetails>,
-    /// True if the scenario states a rule that applied to no request in the explored states.
+    /// True if a part of the scenario's stated rule applied to no request in the explored states.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub untested_rule: bool,
+    /// The sentence that names those parts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub untested: Option<String>,
     /// The result of each check.
     pub checks: Vec<CheckVerdict>,
     /// The parts of the scenario that the exploration ignores, with the reasons.

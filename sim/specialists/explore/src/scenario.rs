@@ -44,6 +44,13 @@ pub(crate) struct UntimedScenario {
     pub bounds: ExplorationBounds,
     /// The time without a step after which unfinished work counts as stuck.
     pub stuck_after: Duration,
+    /// The late timers that the holds of the stated rule need to reach their limits.
+    pub hold_waits: u8,
+    /// True if `stale-read` is on, and the clients both set and get the key.
+    pub can_read_stale_values: bool,
+    /// True if the search adds faults to a timeline that only fails over. A fault can fail any
+    /// command, so such an error counts only if its command has met the failover.
+    pub needs_failover_for_errors: bool,
     /// Enables partial-order reduction.
     pub reduced: bool,
 }
@@ -68,19 +75,32 @@ impl UntimedScenario {
     pub(crate) fn new(
         plan: &Arc<Plan>,
         version: &'static Behaviour,
-        mut bounds: ExplorationBounds,
+        bounds: ExplorationBounds,
     ) -> Result<UntimedScenario, String> {
         check_supported(plan)?;
-        bounds.waits = bounds.waits.max(waits_for_holds(plan));
         let clients = explored_clients(plan, version, bounds);
         if let Some(why) = check_size(plan, &clients, bounds) {
             return Err(format!("{}: {why}", plan.name));
         }
 
+        let mut mixes = plan.groups.iter().map(|group| group.workload.mix);
+        let shares_key = mixes.clone().any(|mix| mix.get > 0) && mixes.any(|mix| mix.set > 0);
+
+        let steps = untimed_steps(plan);
+        let is_failover = |(_, step): &(usize, UntimedTimelineStep)| {
+            matches!(step, UntimedTimelineStep::Operator(_, commands)
+                if matches!(commands[..], [Command::Failover { .. }]))
+        };
+        let only_fails_over = !steps.is_empty() && steps.iter().all(is_failover);
+        let has_faults = bounds.losses > 0 || bounds.crashes > 0 || bounds.waits > 0;
+
         Ok(UntimedScenario {
             version,
             clients,
-            steps: untimed_steps(plan),
+            steps,
+            hold_waits: waits_for_holds(plan),
+            can_read_stale_values: shares_key && plan.has_check(CheckId::StaleRead),
+            needs_failover_for_errors: only_fails_over && has_faults,
             stuck_after: plan.checks.stuck_client.within + Duration::secs(1),
             plan: plan.clone(),
             bounds,

@@ -10,9 +10,9 @@ use std::time::Duration;
 use memory_stats::memory_stats;
 use rebound_pool::panics::catch_panic;
 use rebound_pool::{Error, ProgressListener};
-use rebound_sim::results::CheckId;
+use rebound_sim::results::{CheckId, RunCoverage};
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::Behaviour;
+use rebound_sim::valkey::{Behaviour, RuleUse};
 use stateright::{Checker, Model};
 
 use crate::bounds::{ExplorationBounds, RequestedSearchBounds};
@@ -226,7 +226,7 @@ fn search(
     if verdicts.iter().all(|verdict| verdict.broken.is_some()) {
         stopped = None;
     }
-    let untested_rule = options.plan.stated_rule().is_some() && !model.scratch().has_applied_rule;
+    let untested = describe_untested_rule(options, &model.scratch().rule_uses);
     Ok(ExploreReport {
         schema: ExploreReport::SCHEMA.to_owned(),
         scenario: options.plan.name.clone(),
@@ -237,8 +237,26 @@ fn search(
         depth: checker.max_depth() as u64,
         complete: stopped.is_none(),
         stopped,
-        untested_rule,
+        untested_rule: untested.is_some(),
+        untested,
         checks: verdicts,
         left_out: model.scenario.left_out(),
     })
+}
+
+/// Names the parts of the stated rule that are not among its `uses`, if there are any.
+fn describe_untested_rule(options: &ExploreOptions, uses: &[RuleUse]) -> Option<String> {
+    let lines = options.plan.rule_lines.iter().map(|line| {
+        let own = uses.iter().filter(|used| line.cases.contains(&used.case));
+        let past_limit = own.clone().filter(|used| used.has_hold_ended);
+        let counts = [own.count() as u64, past_limit.count() as u64];
+        options
+            .plan
+            .rule_line_coverage(line, options.version, counts)
+    });
+    let coverage = RunCoverage {
+        rule: lines.collect(),
+        ..RunCoverage::default()
+    };
+    coverage.describe_untested_rule()
 }

@@ -8,6 +8,7 @@ use rebound_sim::client::{Client, ConnSlot};
 use rebound_sim::valkey::{Config, RdbSnapshotStore, Server, WriteId};
 use xxhash_rust::xxh3::Xxh3Default;
 
+use crate::freshness::ValueSet;
 use crate::interned::{InternTable, Interned};
 use crate::violations::ViolatedChecks;
 use crate::wire::{ExploredConnection, ExploredConnectionState};
@@ -50,6 +51,10 @@ pub(crate) struct ExploredClientState {
     /// The kinds of its remaining commands, as digits of a number. The lowest digit is next.
     pub program: u32,
     pub next_write: WriteId,
+    /// For an open `SET`, the values that it overwrites. For a `GET`, those that would be stale.
+    pub outdated: ValueSet,
+    /// True if a node has redirected, postponed or refused its open command.
+    pub has_met_failover: bool,
 }
 
 /// The remaining number of faults of each kind.
@@ -58,6 +63,8 @@ pub(crate) struct FaultBudget {
     pub losses: u8,
     pub crashes: u8,
     pub waits: u8,
+    /// The further waits that may only let a stated rule's hold reach its limit.
+    pub hold_waits: u8,
 }
 
 impl FaultBudget {
@@ -85,6 +92,7 @@ pub(crate) struct ModelCheckerState {
     pub(crate) several_since: Option<Time>,
     /// A bit for each acknowledged write.
     pub(crate) acknowledged_writes: u64,
+    pub(crate) overwritten: ValueSet,
     pub(crate) broken: ViolatedChecks,
     /// The hash of all fields above.
     pub(crate) fingerprint: u64,
@@ -112,6 +120,7 @@ impl ModelCheckerState {
             until,
             several_since,
             acknowledged_writes,
+            overwritten,
             broken,
             fingerprint,
         } = self;
@@ -129,8 +138,11 @@ impl ModelCheckerState {
                 is_removed,
                 program,
                 next_write,
+                outdated,
+                has_met_failover,
             } = snapshot;
             (client, begun, is_removed, program, next_write).hash(&mut hasher);
+            (outdated, has_met_failover).hash(&mut hasher);
         }
         for wire in wires {
             wire.state
@@ -145,6 +157,7 @@ impl ModelCheckerState {
             until,
             several_since,
             acknowledged_writes,
+            overwritten,
             broken,
         )
             .hash(&mut hasher);

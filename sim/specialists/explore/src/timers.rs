@@ -20,6 +20,13 @@ impl ModelCheckerState {
         self.has_open_commands() || self.nodes.iter().any(fails_over)
     }
 
+    /// Returns whether a hold with a limit is pending, and may still be let reach it.
+    pub(crate) fn may_wait_for_hold(&self) -> bool {
+        let holds =
+            |node: &ExploredNodeState| node.up && node.process.get().server.has_limited_hold();
+        self.remaining_faults.hold_waits > 0 && self.nodes.iter().any(holds)
+    }
+
     fn has_open_commands(&self) -> bool {
         let open = |snapshot: &ExploredClientState| {
             !snapshot.is_removed && snapshot.client.get().open_commands() > 0
@@ -45,9 +52,14 @@ impl TransitionExecutor<'_> {
     /// uses up one of the bounded waits.
     pub(crate) fn wait(&mut self) -> bool {
         let chosen = self.state.wires.iter().any(|wire| wire.is_busy());
-        if chosen {
-            self.state.remaining_faults.waits = self.state.remaining_faults.waits.saturating_sub(1);
+        let is_for_hold = chosen && self.state.may_wait_for_hold();
+        let budget = &mut self.state.remaining_faults;
+        if is_for_hold {
+            budget.hold_waits -= 1;
+        } else if chosen {
+            budget.waits = budget.waits.saturating_sub(1);
         }
+
         self.busy = false;
         while !self.busy {
             let next = self.state.next_timer();

@@ -9,7 +9,8 @@ use rebound_net::{CloseReason, ConnectFailure, HostId};
 use rebound_sim::client;
 use rebound_sim::valkey::{
     AddressBook, Command, ConnSlot, Effect, EventLoopTurn, HostClock, Input, Message,
-    MessagePayloadStore, NodeId, RandomSource, RequestTag, Server, ServerEvent, ServerStartMode,
+    MessagePayloadStore, NodeId, RandomSource, RequestTag, RuleUse, Server, ServerEvent,
+    ServerStartMode,
 };
 
 use crate::scenario::{UntimedScenario, UntimedTimelineStep};
@@ -32,8 +33,8 @@ pub(crate) struct TransitionBuffers {
     opened_count: u32,
     /// The connection events, while they are being recorded.
     pub events: Option<Vec<ExploredNetworkEvent>>,
-    /// Set once the stated rule has applied to a request, in any interleaving.
-    pub has_applied_rule: bool,
+    /// The different uses of the stated rule, in all interleavings.
+    pub rule_uses: Vec<RuleUse>,
 }
 
 impl Default for TransitionBuffers {
@@ -50,7 +51,7 @@ impl Default for TransitionBuffers {
             interned: InternTables::default(),
             opened_count: 0,
             events: None,
-            has_applied_rule: false,
+            rule_uses: Vec::new(),
         }
     }
 }
@@ -272,8 +273,18 @@ impl TransitionExecutor<'_> {
                 }
             }
             Effect::Panic | Effect::Exit => self.kill(node),
-            Effect::Note(ServerEvent::Gate { is_ruled: true, .. }) => {
-                self.scratch.has_applied_rule = true;
+            Effect::Note(ServerEvent::Gate {
+                peer,
+                verdict,
+                rule_use,
+                ..
+            }) => {
+                self.observe_gate(peer, verdict);
+                if let Some(rule_use) = rule_use
+                    && !self.scratch.rule_uses.contains(&rule_use)
+                {
+                    self.scratch.rule_uses.push(rule_use);
+                }
             }
             Effect::Note(_) => {}
             Effect::BusDial(_) | Effect::BusSend(..) | Effect::BusClose(..) => {

@@ -3,12 +3,13 @@
 use rebound_sim::results::CheckId;
 
 /// The supported checks.
-pub(crate) const CHECKS: [CheckId; 5] = [
+pub(crate) const CHECKS: [CheckId; 6] = [
     CheckId::Bounce,
     CheckId::TwoPrimaries,
     CheckId::LostWrite,
     CheckId::StuckClient,
     CheckId::ErrorSurfaced,
+    CheckId::StaleRead,
 ];
 
 /// The set of checks that a state violates. A violation is permanent.

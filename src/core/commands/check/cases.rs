@@ -62,6 +62,10 @@ pub fn add(
             case.details.push(("warning", warning.to_string()));
         }
 
+        for caveat in &judged.item.caveats {
+            case.details.push(("warning", caveat.clone()));
+        }
+
         ci_report.cases.push(case);
     }
     ci_report

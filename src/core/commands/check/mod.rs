@@ -15,6 +15,7 @@ use rebound_batch::check::{
     CheckReport, CheckSubject, ProgramAttacher, RegressionCheckError, RegressionCheckResults,
     RegressionFile, RegressionTaskKind, check, regression_file,
 };
+use rebound_batch::verify::RunSpec;
 use rebound_batch::{Error, RegressionCheckOptions};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::shell_path;
@@ -33,6 +34,7 @@ use crate::progress;
 use crate::render::ci::CiReport;
 use crate::render::report::{ReportDocument, check as check_page, page};
 use crate::render::text::keep_advice::KeepAdvice;
+use crate::render::text::summary::caveats;
 use crate::render::text::{check as text, programs};
 
 /// Arguments of `rebound check`.
@@ -180,6 +182,8 @@ fn check_folder(
     };
     let mut checks = checks.map_err(|error| report_broken(error, ci_report))?;
 
+    add_caveats(&mut checks);
+
     let report = &checks.report;
     checks.report.next = match mode {
         CheckMode::Recorded => {
@@ -196,6 +200,28 @@ fn check_folder(
 
     print_warnings(arguments, &checks);
     Ok(checks)
+}
+
+/// Gives each item the caveats that `run` or `sweep` would print for it.
+fn add_caveats(checks: &mut RegressionCheckResults) {
+    for ((task, result), item) in checks.items.iter_mut().zip(&mut checks.report.items) {
+        let mut all = match (&task.what, &result.run, &result.sample) {
+            (RegressionTaskKind::Seed(seed, _), Some(run), _) => {
+                let case = RunSpec::new(Arc::clone(&task.plan), task.version, *seed);
+                caveats::of_run(&case, run)
+            }
+            (_, _, Some(sample)) => caveats::of_sample(&task.plan, task.version, sample),
+            (_, _, None) => caveats::of_scenario(&task.plan, task.version),
+        };
+
+        // These have their own places in the report.
+        let mut printed = programs::warnings(&task.plan.program_reports());
+        printed.extend(task.plan.former_defaults(&[task.version]).notice());
+        all.retain(|caveat| !printed.contains(caveat) && !item.untested.contains(caveat));
+
+        item.caveats.clone_from(&all);
+        result.item.caveats = all;
+    }
 }
 
 /// Adds the cases of a check that has ended with `error`, and returns the failure to print.
@@ -324,32 +350,16 @@ fn check_and_print(
         return Ok(nothing.exit);
     }
 
-    // A seed that was skipped proves nothing, and nor does one whose fault never fired.
-    let skips_seeds = !arguments.keep && report.skipped.iter().any(|file| file.has_seeds);
-    let is_untested = report.count_untested() > 0;
+    let doubt = doubt(arguments, mode, folders, &report, &advice);
     let objections = [
         (report.totals.failed > 0).then_some(Objection::NewFailure),
-        (skips_seeds || is_untested).then_some(Objection::Doubt),
+        doubt.and(Some(Objection::Doubt)),
     ];
-
     let verdict = verdict(objections.into_iter().flatten(), Tolerance::None);
-    if verdict == Verdict::Inconclusive {
-        let mut files = folders.keys().map(|folder| regression_file(folder));
-        print_message(if !is_untested {
-            "a skipped seed cannot show a bug: give the options that it needs, or move it to another folder"
-        } else if files.any(|file| RegressionFile::has_foreign_seeds(&file)) {
-            "an untested seed cannot show a bug: if it comes from another architecture, check it there, or delete its entry and keep a seed here"
-        } else if mode == CheckMode::Retest && text::has_outdated_seed(&report, &advice) {
-            "a retest cannot judge a finding that is also gone under the kept version"
-        } else if mode == CheckMode::Retest {
-            "an untested seed cannot show that its findings are gone"
-        } else if !report.untested_rules.is_empty() {
-            "an untested rule cannot show a bug: let some clients send during the hand-over"
-        } else if arguments.keep {
-            "a run that tests nothing was not kept: make its fault meet the clients, or save a new one with `rebound test`"
-        } else {
-            "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --keep"
-        });
+    if verdict == Verdict::Inconclusive
+        && let Some(doubt) = doubt
+    {
+        print_message(doubt);
     }
 
     // A drifted seed has another trace, and no change that further runs confirm.
@@ -357,6 +367,56 @@ fn check_and_print(
         return Ok(Exit::Drifted);
     }
     Ok(verdict.into())
+}
+
+/// Returns the reason why a check cannot pass even if nothing has failed, with its remedy.
+fn doubt(
+    arguments: &Arguments,
+    mode: CheckMode,
+    folders: &BTreeMap<PathBuf, Vec<PathBuf>>,
+    report: &CheckReport,
+    advice: &[Option<KeepAdvice>],
+) -> Option<&'static str> {
+    if report.count_untested() == 0 {
+        let mut skipped = report.skipped.iter();
+        return if arguments.keep {
+            None
+        } else if skipped.clone().any(|file| file.has_seeds) {
+            Some(
+                "a skipped seed cannot show a bug: give the options that it needs, or move it to another folder",
+            )
+        } else if skipped.any(|file| !file.is_excused) {
+            Some(
+                "a skipped file cannot show a bug: give it what it needs, or move it to another folder",
+            )
+        } else if !report.warnings.is_empty() {
+            Some(
+                "no kept seed tests the version that the scenario names: keep one as the warning says",
+            )
+        } else {
+            None
+        };
+    }
+
+    let mut files = folders.keys().map(|folder| regression_file(folder));
+    let mut items = report.items.iter();
+    Some(
+        if files.any(|file| RegressionFile::has_foreign_seeds(&file)) {
+            "an untested seed cannot show a bug: if it comes from another architecture, check it there, or delete its entry and keep a seed here"
+        } else if mode == CheckMode::Retest && text::has_outdated_seed(report, advice) {
+            "a retest cannot judge a finding that is also gone under the kept version"
+        } else if mode == CheckMode::Retest {
+            "an untested seed cannot show that its findings are gone"
+        } else if !report.untested_rules.is_empty() {
+            "an untested rule cannot show a bug: let some clients send during the hand-over, and for as long as its holds last"
+        } else if items.any(|item| !item.untested.is_empty()) {
+            "an untested expectation cannot fail: turn on its checks, and let some clients read, or arrive, during the failover"
+        } else if arguments.keep {
+            "a run that tests nothing was not kept: make its fault meet the clients, or save a new one with `rebound test`"
+        } else {
+            "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --keep"
+        },
+    )
 }
 
 fn why_nothing_ran(arguments: &Arguments, mode: CheckMode, report: &CheckReport) -> String {

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use rebound_sim::scenario::{Action, Plan, version_named};
-use rebound_sim::valkey::{Base, Behaviour, Command, MembershipSubcommand, Remedy};
+use rebound_batch::scenario_traits::ScenarioTraits;
+use rebound_sim::scenario::{Plan, version_named};
+use rebound_sim::valkey::{Base, Behaviour, Remedy};
 
 use crate::commands::versions::{latest_release, newer_release};
 
@@ -16,101 +17,24 @@ const ISSUE_821_ROWS: [&str; 5] = [
     "merged",
 ];
 
-/// The parts of a scenario that decide which rules can matter to it.
-struct ScenarioTraits {
-    has_cluster: bool,
-    has_sentinel: bool,
-    /// Clients of standalone servers may announce `CLIENT CAPA redirect`.
-    follows_redirects: bool,
-    has_transactions: bool,
-    runs_failover: bool,
-    migrates_slots: bool,
-    moves_replicas: bool,
-}
-
-impl ScenarioTraits {
-    fn of(plan: &Plan) -> ScenarioTraits {
-        let runs = |is_wanted: fn(&Command) -> bool| {
-            plan.actions().any(|action| {
-                matches!(action, Action::Operator(_, commands) if commands.iter().any(is_wanted))
-            })
-        };
-        let has_cluster = plan.cluster.is_some();
-        // A program can send anything.
-        let has_programs = plan.programs().is_some();
-        let has_capability = plan.groups.iter().any(|group| group.policy.capa);
-        let has_multi = plan.groups.iter().any(|group| group.workload.mix.multi > 0);
-
-        ScenarioTraits {
-            has_cluster,
-            has_sentinel: plan.sentinel.is_some(),
-            follows_redirects: has_capability && !has_cluster,
-            has_transactions: has_multi || has_programs,
-            runs_failover: runs(|command| matches!(command, Command::Failover { .. })),
-            migrates_slots: runs(|command| matches!(command, Command::ClusterMigrateSlots(..))),
-            moves_replicas: runs(|command| {
-                matches!(
-                    command,
-                    Command::ClusterPeer(MembershipSubcommand::Replicate, _)
-                )
-            }),
-        }
-    }
-
-    /// Returns the unreleased remedies that could change the scenario's runs, a list for each row.
-    fn proposals(&self) -> Vec<&'static [Remedy]> {
-        let holds_clients = self.runs_failover && self.follows_redirects;
-        let rows: [(bool, &'static [Remedy]); 10] = [
-            (holds_clients, &[Remedy::TargetHolds]),
-            // Alone, the first of these can leave two primaries.
-            (
-                self.runs_failover,
-                &[Remedy::DemoteWhenConnected, Remedy::CheckedPromotion],
-            ),
-            (self.runs_failover, &[Remedy::IdempotentPromotion]),
-            (self.follows_redirects, &[Remedy::EpochRedirect]),
-            (self.follows_redirects, &[Remedy::BounceGuard]),
-            (self.has_sentinel, &[Remedy::ExpireDownReports]),
-            (
-                self.has_cluster,
-                &[
-                    Remedy::AnswersByVoter,
-                    Remedy::CurableRefusals,
-                    Remedy::NoLateVotes,
-                ],
-            ),
-            (self.migrates_slots, &[Remedy::SlotsToldAtOnce]),
-            (self.migrates_slots, &[Remedy::FailoverAfterSlots]),
-            (self.moves_replicas, &[Remedy::StandsWhenSynced]),
-        ];
-        rows.into_iter()
-            .filter_map(|(applies, remedies)| applies.then_some(remedies))
-            .collect()
-    }
-
-    /// Returns whether two behaviours agree in every rule that can matter to the scenario.
-    fn has_same_rules(&self, one: &Behaviour, other: &Behaviour) -> bool {
-        let mut renamed = Behaviour {
-            name: other.name,
-            aliases: other.aliases,
-            summary: other.summary,
-            source: other.source,
-            base: other.base,
-            remedies: other.remedies,
-            ..*one
-        };
-        if !self.has_cluster {
-            renamed.cluster = other.cluster;
-        }
-        if !self.has_sentinel {
-            renamed.stale_down_reports = other.stale_down_reports;
-        }
-        if !self.has_transactions {
-            renamed.redirect_in_multi = other.redirect_in_multi;
-        }
-        renamed == *other
-    }
-}
+/// The unreleased remedies, a list for each row.
+const PROPOSALS: [&[Remedy]; 10] = [
+    &[Remedy::TargetHolds],
+    // Alone, the first of these can leave two primaries.
+    &[Remedy::DemoteWhenConnected, Remedy::CheckedPromotion],
+    &[Remedy::IdempotentPromotion],
+    &[Remedy::EpochRedirect],
+    &[Remedy::BounceGuard],
+    &[Remedy::ExpireDownReports],
+    &[
+        Remedy::AnswersByVoter,
+        Remedy::CurableRefusals,
+        Remedy::NoLateVotes,
+    ],
+    &[Remedy::SlotsToldAtOnce],
+    &[Remedy::FailoverAfterSlots],
+    &[Remedy::StandsWhenSynced],
+];
 
 /// Returns the rows for `plans`: their own versions, then the remedies and releases that apply to
 /// them. No two rows have the same rules.
@@ -150,7 +74,7 @@ fn alternatives(own: &'static Behaviour, traits: &ScenarioTraits) -> Vec<&'stati
 
     // An upgrade comes before a proposal, so only a version that cannot be upgraded gets those.
     if own.base >= latest.base {
-        let proposals = traits.proposals().into_iter();
+        let proposals = PROPOSALS.into_iter().filter(|row| traits.can_use(row[0]));
         rows.extend(proposals.filter_map(|remedies| with_remedies(own, remedies)));
     }
     rows

@@ -31,6 +31,7 @@ use crate::render::html;
 use crate::render::report::{self, ReportDocument, compare};
 use crate::render::text::comparison::rows;
 use crate::render::text::programs;
+use crate::render::text::summary::coverage;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
 use crate::{progress, writer};
 
@@ -278,6 +279,12 @@ fn warnings_of(
         };
         warnings::of_result(plan, &column.groups, &writes)
     });
+    let untested = scenario.versions.iter().flat_map(|column| {
+        let is_flagged = column.verdicts.flagged > 0;
+        let records = column.coverage.iter();
+        let parts = records.flat_map(move |it| coverage::untested_parts(it, is_flagged));
+        parts.map(|sentence| format!("Under {}: {sentence}", column.version))
+    });
     let of_scenario = warnings::of_scenario(plan, versions);
     let limited = plan
         .program_reports()
@@ -290,7 +297,8 @@ fn warnings_of(
         scenario.former_defaults.notice(),
         of_scenario,
         of_programs,
-        of_results
+        of_results,
+        untested
     );
     all.unique().collect()
 }

@@ -1,5 +1,7 @@
 //! The document of `rebound check`.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use itertools::Itertools;
 use rebound_batch::RegressionCheckOptions;
 use rebound_batch::check::{CheckReport, RetestedSeed};
@@ -9,6 +11,7 @@ use rebound_sim::scenario::escape;
 use super::format::{check_totals, count, detection_limit};
 use super::keep_advice::KeepAdvice;
 use super::retest;
+use super::summary::coverage;
 use crate::output::{ReportView, Style};
 use crate::render::document::{Document, RichText, command, gap, labelled, line, paragraph};
 
@@ -41,6 +44,7 @@ pub fn totals(report: &CheckReport) -> String {
 /// Returns the overall result as a verdict, which selects the colour, and as text.
 pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
     let totals = &report.totals;
+    let has_skipped = report.skipped.iter().any(|file| !file.is_excused);
     if report.items.is_empty() {
         (Verdict::Inconclusive, "nothing was checked")
     } else if totals.failed > 0 {
@@ -49,7 +53,7 @@ pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
         (Verdict::Inconclusive, "stopped")
     } else if totals.drifted > 0 {
         (Verdict::Inconclusive, "drifted")
-    } else if totals.not_judged > 0 {
+    } else if totals.not_judged > 0 || has_skipped || !report.warnings.is_empty() {
         (Verdict::Inconclusive, "partly not judged")
     } else {
         (Verdict::Clean, "passed")
@@ -65,10 +69,7 @@ pub fn document(
     passed: bool,
 ) -> Document {
     let is_retest = !report.retested.is_empty();
-    let mut document = Document::default();
-    if !is_retest {
-        document += caveats(view, report);
-    }
+    let mut document = caveats(view, report);
 
     for (index, (result, advice)) in report.items.iter().zip(advice).enumerate() {
         let has_remarks = advice.as_ref().is_some_and(KeepAdvice::has_remarks);
@@ -204,7 +205,7 @@ pub fn caveats(view: ReportView, report: &CheckReport) -> Document {
     let listed = report
         .skipped
         .iter()
-        .filter(|file| file.has_seeds || !view.is_quiet);
+        .filter(|file| !file.is_excused || !view.is_quiet);
     for reason in listed.map(|file| &file.reason).unique() {
         let files = report.skipped.iter().filter(|file| file.reason == *reason);
         let files: Document = files.map(|file| line(&file.file)).collect();
@@ -217,6 +218,25 @@ pub fn caveats(view: ReportView, report: &CheckReport) -> Document {
         let notice = taken.values.notice().map(paragraph);
         caveats += caveat("warning", line(&taken.scenario) + notice);
     }
+    if view.is_quiet {
+        return caveats;
+    }
+
+    let of_items = report.items.iter().flat_map(|item| &item.caveats);
+    for text in of_items.unique() {
+        let mut versions: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for item in report.items.iter().filter(|it| it.caveats.contains(text)) {
+            versions
+                .entry(&item.scenario)
+                .or_default()
+                .insert(&item.version);
+        }
+
+        let subjects = versions.iter().map(|(scenario, versions)| {
+            line(format!("{scenario} under {}", versions.iter().join(", ")))
+        });
+        caveats += caveat("warning", subjects.collect::<Document>() + paragraph(text));
+    }
     caveats
 }
 
@@ -225,10 +245,6 @@ pub fn closing(report: &CheckReport) -> Document {
     let mut closing = Document::from(retest::limits(&report.retested).map(paragraph));
 
     if report.retested.is_empty() {
-        closing += report
-            .smallest_clean_sample
-            .and_then(detection_limit)
-            .map(paragraph);
         let still_flagged = report.still_flagged.len();
         if still_flagged > 0 {
             let seeds = count(still_flagged as u64, "seed");
@@ -239,6 +255,16 @@ pub fn closing(report: &CheckReport) -> Document {
                 closing += line("After a fix, `check --retest` says which findings are gone.");
             }
         }
+
+        let is_passed = |item: &&ScenarioTestResult| item.outcome == CheckOutcome::Passed;
+        let passed = report.items.iter().filter(is_passed);
+        let records = passed.filter_map(|item| item.coverage.as_ref());
+        closing += coverage::describe_all(records).map(paragraph);
+
+        closing += report
+            .smallest_clean_sample
+            .and_then(detection_limit)
+            .map(paragraph);
     }
 
     let next: Document = report.next.iter().map(command).collect();

@@ -60,7 +60,7 @@ impl KeepAdvice {
         let change = &self.change;
         if change.is_safe_to_keep() {
             Some(format!("Record that with `{}`.", self.command))
-        } else if change.has_drifted {
+        } else if change.has_drifted || change.has_lost_coverage {
             Some(format!(
                 "If you accept that, record it with `{}`.",
                 self.command

@@ -175,6 +175,7 @@ pub fn add_causes(
         None => layout.required(caveats),
     }
     layout.required(wrap(&opening.impact).classed("answer"));
+    layout.required(opening.tested.as_ref().map(wrap));
     if report.stopped.is_none() && report.steps.iter().any(StepReport::failed) {
         let advice = "Fix the step that failed, or give it \"may_fail\": true.";
         layout.optional(PartRank::MainDetail, paragraph(advice));

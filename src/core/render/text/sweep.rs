@@ -49,7 +49,9 @@ pub fn opening(
     if let Some(seed) = featured {
         opening.impact += &format!(" Seed {seed} is explained below.");
     }
-    paragraphs(opening.caveats).classed("caveat") + paragraph(opening.impact).classed("answer")
+    paragraphs(opening.caveats).classed("caveat")
+        + paragraph(opening.impact).classed("answer")
+        + opening.tested.map(paragraph)
 }
 
 impl SweepFigures<'_> {

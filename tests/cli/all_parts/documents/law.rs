@@ -105,6 +105,12 @@ fn collect_numbers(json: &Value, numbers: &mut Vec<f64>) {
         let ends = json[end].as_f64().zip(json[start].as_f64());
         numbers.extend(ends.map(|(end, start)| end - start));
     }
+    for phase in ["during", "hand-over", "after"] {
+        let groups = members
+            .iter()
+            .map(|group| [&group["reads"], &group["writes"]]);
+        numbers.push(groups.flatten().filter_map(|it| it[phase].as_f64()).sum());
+    }
     for field in ["runs", "placements"] {
         numbers.push(members.iter().filter_map(|row| row[field].as_f64()).sum());
     }

@@ -40,12 +40,12 @@ fn a_real_client_is_checked_like_a_simulated_one() {
     let (lab, report) = bounced(&["--junit", "j.xml", "--sarif", "s.sarif", "--html", "p.html"]);
     let client = &report["clients"][0];
     let figures = ["name", "connections", "redirects", "hops"].map(|field| &client[field]);
-    assert_eq!(json!(figures), json!(["mine", 5, 5, 4]));
+    assert_eq!(json!(figures), json!(["mine", 5, 5, 5]));
     assert_eq!(report["run"]["findings_total"]["bounce"], 1);
     junit(&lab.read("j.xml"));
     sarif(&lab.read("s.sarif"));
     for file in ["j.xml", "s.sarif", "p.html"] {
-        assert!(lab.read(file).contains("4 redirects in a row"), "{file}");
+        assert!(lab.read(file).contains("5 redirects in a row"), "{file}");
     }
 }
 

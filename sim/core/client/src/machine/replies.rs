@@ -42,6 +42,14 @@ pub(super) struct PendingRedirectSwitch {
     pub leader: u16,
 }
 
+/// The use that a client makes of a redirect.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum RedirectFate {
+    Followed,
+    /// The client gives up, or discards the redirect as stale.
+    Dropped,
+}
+
 #[inline(always)]
 pub(super) fn classify_reply(reply: &Reply) -> LastReplyKind {
     match *reply {
@@ -448,6 +456,7 @@ impl Client {
             && !late
             && let Some(epochs) = self.stale_epochs(spec, batch, redirect)
         {
+            self.record_hops(spec, ctx, batch, source, RedirectFate::Dropped);
             let wait = self.ignore_redirect(ctx, batch, source.node, epochs);
             self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Retry);
             return;
@@ -464,6 +473,7 @@ impl Client {
             .is_some_and(|budget| budget.counts_redirects)
             && next_retry(policy, entry, followed).is_none();
         if late || is_budget_spent || max_redirects.is_some_and(|limit| followed >= limit) {
+            self.record_hops(spec, ctx, batch, source, RedirectFate::Dropped);
             self.fail(ctx, batch, CommandOutcome::Redirect);
             // The pool is renewed before the attempts are counted.
             if policy.reach == RedirectConnectionMode::NewPool && !from_abandoned_conn {
@@ -474,12 +484,13 @@ impl Client {
 
         entry.redirects += 1;
         if from_abandoned_conn {
+            self.record_hops(spec, ctx, batch, source, RedirectFate::Dropped);
             self.dispatch(spec, ctx, batch);
             return;
         }
 
         self.adopt_epoch(batch, redirect);
-        let bounces = self.record_hops(spec, ctx, batch, source);
+        let bounces = self.record_hops(spec, ctx, batch, source, RedirectFate::Followed);
         let mut wait = policy.redirect_delay.wait(followed, "redirect-wait", ctx);
         // The bounce guard delays the return to a node that has already redirected the command.
         if let Some(guard) = policy.bounce_guard
@@ -506,11 +517,12 @@ impl Client {
 
         match spec.policy.application {
             SurfacedRedirectHandling::Retry { attempts, backoff } if tries < attempts => {
-                self.record_hops(spec, ctx, batch, source);
+                self.record_hops(spec, ctx, batch, source, RedirectFate::Followed);
                 let wait = backoff.wait(tries, "application-wait", ctx);
                 self.sleep(spec, ctx, batch, wait, AfterBackoffAction::Follow(to));
             }
             SurfacedRedirectHandling::GiveUp | SurfacedRedirectHandling::Retry { .. } => {
+                self.record_hops(spec, ctx, batch, source, RedirectFate::Dropped);
                 self.fail(ctx, batch, CommandOutcome::Redirect);
             }
         }
@@ -518,13 +530,13 @@ impl Client {
 
     /// Records a hop for each redirected member of a batch. Returns the highest bounce count among
     /// the members that bounced, if any did.
-    #[inline(always)]
     fn record_hops(
         &mut self,
         spec: &ClientSpec,
         ctx: &mut Context<'_>,
         batch: u16,
         source: ReplyConnectionRef,
+        fate: RedirectFate,
     ) -> Option<u32> {
         let entry = &self.batches.table[usize::from(batch)];
         let node = ctx.addresses.node(source.node);
@@ -584,6 +596,7 @@ impl Client {
                 hops: member.hops,
                 bounce,
                 belief,
+                is_followed: fate == RedirectFate::Followed,
             }));
         }
         max_bounces

@@ -71,7 +71,7 @@ fn p1_goes_back_to_the_old_primary_when_the_dial_fails() {
 fn p2_sends_five_times_and_surfaces() {
     let mut rig = ClientRig::preset("valkey-java-redirect", sets(), 1);
     rig.run(ms(1_000), window(ms(500)));
-    assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 4, 3)]);
+    assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 5, 4)]);
     assert_eq!(rig.count(CommandKind::Set), 5);
     assert_eq!(rig.dials().len(), 5, "a pool for every hop");
     assert_eq!(rig.open(), 0, "old pools are closed");
@@ -108,7 +108,7 @@ fn p2_ignores_redirects_on_an_abandoned_pool() {
         ),
     );
     rig.run(ms(200), |_, command, _| served(command));
-    assert_eq!(rig.ended()[1], (CommandOutcome::Served, 0, 0));
+    assert_eq!(rig.ended()[1], (CommandOutcome::Served, 1, 1));
     assert_eq!(rig.client.primary, NEW);
     assert_eq!(rig.dials().len(), before);
     assert_eq!(rig.open(), 1);
@@ -170,7 +170,7 @@ fn p5_surfaces_after_its_cap() {
     for (name, cap) in [("cap-1", 1), ("cap-3", 3), ("cap-5", 5), ("cap-16", 16)] {
         let mut rig = ClientRig::preset(name, sets(), 1);
         rig.run(ms(1_000), window(ms(500)));
-        assert_eq!(rig.ended(), [(CommandOutcome::Redirect, cap, cap - 1)]);
+        assert_eq!(rig.ended(), [(CommandOutcome::Redirect, cap + 1, cap)]);
         assert_eq!(rig.count(CommandKind::Set), cap as usize + 1);
     }
 }
@@ -237,7 +237,7 @@ fn p7_loops_on_role_without_delay() {
 fn p8_reports_and_its_application_may_retry() {
     let mut rig = ClientRig::preset("valkey-py-redirect", sets(), 1);
     rig.run(ms(1_000), window(ms(50)));
-    assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 0, 0)]);
+    assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 1, 0)]);
     let mut rig = ClientRig::preset("valkey-py-retry", sets(), 1);
     rig.run(ms(5_000), window(ms(50)));
     let (outcome, hops, bounces) = rig.ended()[0];
@@ -245,7 +245,7 @@ fn p8_reports_and_its_application_may_retry() {
     assert!(hops >= 1 && bounces + 1 == hops);
     let mut rig = ClientRig::preset("valkey-py-retry", sets(), 1);
     rig.run(ms(60_000), window(ms(60_000)));
-    assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 10, 9)]);
+    assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 11, 10)]);
 }
 
 #[test]

@@ -280,10 +280,9 @@ fn every_library_has_its_cap() {
             None => served(command),
         });
         let ended = rig.ended();
-        let bounces = follows - 1;
         assert_eq!(
             ended,
-            [(CommandOutcome::Redirect, follows, bounces)],
+            [(CommandOutcome::Redirect, follows + 1, follows)],
             "{name}"
         );
     }

@@ -35,6 +35,12 @@ fn ignored(rig: &ClientRig) -> Vec<Time> {
     rig.log.iter().filter_map(ignored).collect()
 }
 
+/// Returns the end of a command that has `followed` some redirects. The ignored ones count too.
+fn served_after(rig: &ClientRig, followed: u32) -> (CommandOutcome, u32, u32) {
+    let received = followed + ignored(rig).len() as u32;
+    (CommandOutcome::Served, received, received - 1)
+}
+
 #[test]
 fn a_stale_redirect_is_retried_at_its_sender() {
     for name in [
@@ -46,8 +52,7 @@ fn a_stale_redirect_is_retried_at_its_sender() {
     ] {
         let mut rig = ClientRig::preset(name, sets(), 1);
         rig.run(ms(20_000), hand_over(ms(1_800)));
-        let ended = rig.ended();
-        assert_eq!(ended, [(CommandOutcome::Served, 1, 0)], "{name}");
+        assert_eq!(rig.ended(), [served_after(&rig, 1)], "{name}");
         assert!(!ignored(&rig).is_empty(), "{name}");
     }
 }
@@ -86,7 +91,7 @@ fn equal_epochs_agree_or_are_ignored() {
         (Command::Set(..), _) if now < ms(100) => says(2, OLD),
         _ => served(command),
     });
-    assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0)]);
+    assert_eq!(rig.ended(), [served_after(&rig, 1)]);
     let mut rig = ClientRig::new(policy_of("valkey-go-redirect"), busy(10, sets(), 10));
     rig.run(ms(100), hand_over(ms(0)));
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0); 10]);
@@ -102,7 +107,7 @@ fn a_newer_redirect_leads_back() {
         (Command::Set(..), NEW) => says(3, OLD),
         _ => served(command),
     });
-    assert_eq!(rig.ended(), [(CommandOutcome::Served, 2, 1)]);
+    assert_eq!(rig.ended(), [served_after(&rig, 2)]);
 }
 
 /// An epoch that no node has any more does not block a client forever.
@@ -116,7 +121,7 @@ fn a_stale_redirect_is_followed_after_too_many_in_a_row() {
     });
     assert_eq!(ignored(&rig).len(), MAX_IGNORED_REDIRECTS as usize);
     let ended = rig.ended();
-    assert_eq!(ended[0], (CommandOutcome::Served, 2, 1));
+    assert_eq!(ended[0], served_after(&rig, 2));
     assert_eq!(ended[1], (CommandOutcome::Served, 0, 0));
 }
 

@@ -200,12 +200,13 @@ fn a_transaction_may_follow_fewer_redirects() {
         assert_eq!(outcome, CommandOutcome::Redirect);
         hops
     };
-    assert_eq!(hops(sets()), 9);
+    // The last redirect is received, but not followed.
+    assert_eq!(hops(sets()), 10);
     let multi = CommandMix {
         multi: 1,
         ..CommandMix::default()
     };
-    assert_eq!(hops(multi), 2);
+    assert_eq!(hops(multi), 3);
 }
 
 #[test]

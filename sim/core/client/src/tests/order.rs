@@ -95,7 +95,7 @@ fn an_empty_exec_succeeds_only_if_queued_replies_are_ignored() {
     let mut rig = ClientRig::preset("valkey-java-redirect", transactions(), 1);
     rig.spec.policy.batch = PipelineResendScope::Whole;
     rig.run(ms(100), rc1);
-    assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 0, 0)]);
+    assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 1, 0)]);
 }
 
 #[test]
@@ -255,7 +255,7 @@ fn a_redirect_to_its_sender_is_a_bounce() {
         Command::Set(..) => redirect(addr),
         _ => served(command),
     });
-    assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 3, 3)]);
+    assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 4, 4)]);
 }
 
 #[test]

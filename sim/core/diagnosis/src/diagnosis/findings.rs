@@ -18,6 +18,7 @@ pub struct TrackedRedirect {
     pub via: RedirectKind,
     pub bounce: bool,
     pub status: ReplicationStatus,
+    pub is_followed: bool,
 }
 
 impl TrackedRedirect {

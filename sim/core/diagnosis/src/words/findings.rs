@@ -16,15 +16,10 @@ use crate::state::setslot_waits::SetSlotWait;
 
 impl Wording<'_> {
     /// Describes the path of a chain of `redirects`, and its diagnosis if that is known.
-    pub fn redirect_chain(
-        self,
-        redirects: usize,
-        hops: &[TrackedRedirect],
-        why: &RedirectLoopDiagnosis,
-    ) -> String {
+    pub fn redirect_chain(self, hops: &[TrackedRedirect], why: &RedirectLoopDiagnosis) -> String {
         let count = format!(
             "The command got {} redirects in a row ({}).",
-            grouped(redirects as u64),
+            grouped(hops.len() as u64),
             self.redirect_path(hops)
         );
         match self.redirect_cause(hops, why) {

@@ -8,7 +8,7 @@ use super::forwards::{ForwardChain, ForwardChains, observe_forward};
 use super::redirects::RedirectChainAnalysis;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
-use rebound_client::{ClientEvent, ClientId, CommandOutcome};
+use rebound_client::{ClientEvent, ClientId};
 use rebound_diagnosis::words::Wording;
 use rebound_engine::Time;
 use rebound_scenario::results::{
@@ -202,13 +202,8 @@ impl BounceCheck {
                 }
             }
 
-            // A real client's hops are its resends, so they lack the redirect at which it gave up.
-            let given_up = CommandOutcome::Redirect.code().map(CommandFate::Failed);
-            let lacks_last = state.plan.is_external(client) && given_up == Some(fate);
-            let count = path.len() + usize::from(lacks_last);
-
             let wording = Wording(&state.plan);
-            let mut why = wording.redirect_chain(count, &path, &reason);
+            let mut why = wording.redirect_chain(&path, &reason);
             if let Some((wait, at)) = redirects.unapplied_setslot() {
                 why += &wording.unapplied_setslot(wait, at);
             }

@@ -30,12 +30,18 @@ impl RedirectChain {
         self.bounces(max_hops) > 0
     }
 
+    /// Returns whether the chain is too long even without the redirect at which its client gave up.
+    pub(super) fn is_longer_before_giving_up(&self, max_hops: u32) -> bool {
+        let has_given_up = self.hops.last().is_some_and(|hop| !hop.is_followed);
+        self.is_longer_than(max_hops.saturating_add(has_given_up.into()))
+    }
+
     fn bounces(&self, max_hops: u32) -> u64 {
         bounces_among(self.hops.len() as u64, max_hops, self.restarts)
     }
 }
 
-/// Returns the bounces of a command that has followed `hops` redirects: those after its first, if
+/// Returns the bounces of a command that has received `hops` redirects: those after its first, if
 /// it has more than the `bounce` check allows. Every count of bounces has this definition.
 pub fn count_bounces(plan: &Plan, client: ClientId, command: u32, hops: u32) -> u64 {
     let first = plan.observed_hops(client, command).first();
@@ -124,6 +130,7 @@ impl RedirectChains {
                     bounce,
                     belief: status,
                     hops,
+                    is_followed,
                 },
             ) => {
                 let hop = TrackedRedirect {
@@ -133,6 +140,7 @@ impl RedirectChains {
                     via,
                     bounce,
                     status,
+                    is_followed,
                 };
                 self.add(client, command, kind, hops, hop);
             }

@@ -3,15 +3,17 @@
 use crate::trace::Event;
 use rebound_client::ClientEvent;
 use rebound_net::TcpEvent;
-use rebound_server::valkey::{Gate, GateVerdict, Message, ProcessEvent, ServerEvent};
+use rebound_server::valkey::{CommandKind, Gate, GateVerdict, Message, ProcessEvent, ServerEvent};
 
-/// A class of trace events. Most events are `Delivered` or `Gate`, and few checks need those.
+/// A class of trace events. Most events are `Delivered`, `ReadGate` or `Gate`, and few checks need those.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum EventKind {
     /// A message arrived.
     Delivered,
-    /// A node admitted or postponed a request.
+    /// A node admitted a `GET` or an `MGET`.
+    ReadGate,
+    /// A node admitted another request, or postponed one.
     Gate,
     /// A node redirected a request.
     RedirectGate,
@@ -25,13 +27,13 @@ pub(crate) enum EventKind {
     Dialled,
     /// A role, failover, cluster or fault event: anything that can change the set of primaries.
     Nodes,
-    /// A command was issued.
-    Issued,
+    /// A command that writes was issued.
+    IssuedWrite,
     /// An `MGET` returned one of its values.
     Element,
     /// A command ended.
     Ended,
-    /// A client followed a redirect.
+    /// A command received a redirect.
     Hop,
     /// A node executed a write again.
     Repeated,
@@ -73,6 +75,11 @@ impl EventKind {
     #[inline(always)]
     pub(crate) fn of_node(event: &ServerEvent) -> EventKind {
         match event {
+            ServerEvent::Gate {
+                command: CommandKind::Get | CommandKind::MGet,
+                verdict: GateVerdict::Passed,
+                ..
+            } => EventKind::ReadGate,
             ServerEvent::Gate { verdict, .. } => match verdict {
                 GateVerdict::Passed | GateVerdict::Postponed(_) => EventKind::Gate,
                 GateVerdict::Redirected(..) => EventKind::RedirectGate,
@@ -98,12 +105,12 @@ impl EventKind {
     #[inline(always)]
     pub(crate) fn of_client(event: &ClientEvent) -> EventKind {
         match event {
-            ClientEvent::Issued { .. } => EventKind::Issued,
+            ClientEvent::Issued { writes, .. } if writes.count > 0 => EventKind::IssuedWrite,
             ClientEvent::Element { .. } => EventKind::Element,
             ClientEvent::Ended { .. } => EventKind::Ended,
             ClientEvent::Hop { .. } => EventKind::Hop,
             ClientEvent::Heard { .. } | ClientEvent::SubscriptionLost { .. } => EventKind::PubSub,
-            ClientEvent::Ignored { .. } => EventKind::Other,
+            ClientEvent::Issued { .. } | ClientEvent::Ignored { .. } => EventKind::Other,
         }
     }
 }

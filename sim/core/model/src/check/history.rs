@@ -40,7 +40,7 @@ pub(super) enum HistoryEvent {
 
 impl HistoryEvent {
     /// Converts a trace event, if it belongs to the history.
-    #[inline]
+    #[inline(always)]
     pub(super) fn of(now: Time, event: &Event) -> Option<HistoryEvent> {
         match *event {
             Event::Client(

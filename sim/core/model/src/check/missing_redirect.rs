@@ -161,7 +161,7 @@ mod tests {
                 command,
                 verdict: GateVerdict::Rejected(Gate::ReadOnlyReplica, ErrorKind::ReadOnly),
                 belief: rebound_server::valkey::ReplicationStatus::default(),
-                is_ruled: false,
+                rule_use: None,
             };
             checks.observe(Time(1), &Event::Node(NodeId(3), event));
         }

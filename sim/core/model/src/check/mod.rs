@@ -569,7 +569,8 @@ impl CheckState {
             | EventKind::ErrorGate
             | EventKind::ReadOnlyGate
             | EventKind::Dialled
-            | EventKind::Issued
+            | EventKind::ReadGate
+            | EventKind::IssuedWrite
             | EventKind::Element
             | EventKind::Repeated
             | EventKind::PubSub
@@ -616,7 +617,7 @@ macro_rules! checks {
                     wanted = wanted.union(EventKinds::of(&[EventKind::RedirectGate]));
                 }
                 $(
-                    let enabled = plan.checks.is_enabled(CheckId::$Id)
+                    let enabled = plan.has_check(CheckId::$Id)
                         && judged(CheckId::$Id)
                         && $Check::applies_to(plan);
                     let $field = enabled.then(|| $Check::new(plan));

@@ -51,8 +51,12 @@ fn loop_period(
 fn rests_on_guess(plan: &Plan, client: ClientId, chain: &RedirectChain) -> bool {
     let hops = plan.observed_hops(client, chain.command);
     let max_hops = plan.checks.bounce.max_hops as usize;
-    let mut certain_parts = hops.split(|hop| !hop.is_certain);
-    !hops.is_empty() && certain_parts.all(|part| part.len() <= max_hops)
+
+    // The redirect at which a client gave up has no resend, and is as certain as the one before.
+    let is_certain = |index: usize| hops.get(index).is_none_or(|hop| hop.is_certain);
+    let certainties: Vec<bool> = (0..chain.hops.len()).map(is_certain).collect();
+    let mut certain_parts = certainties.split(|is_certain| !is_certain);
+    certain_parts.all(|part| part.len() <= max_hops)
 }
 
 impl CheckState {
@@ -84,12 +88,13 @@ impl CheckState {
         let client = wait.demand.client;
         let Range { start, end } = wait.period;
         let (chain, is_open) = self.chains.of_command(client, number)?;
-        if end.since(chain.hops.last()?.at) > REACTION_TIME {
+        let last_followed = chain.hops.iter().rfind(|hop| hop.is_followed)?;
+        if end.since(last_followed.at) > REACTION_TIME {
             return None;
         }
 
-        if !chain.is_longer_than(self.plan.checks.bounce.max_hops) {
-            // A library that gives up early meets the same loop, but its last redirect is no hop.
+        // A library that gives up this early is at fault, unless it has met the loop of a hand-over.
+        if !chain.is_longer_before_giving_up(self.plan.checks.bounce.max_hops) {
             let is_in_hand_over = |hop: &TrackedRedirect| hop.status.failover == InProgress;
             let is_loop = chain.hops.iter().any(is_in_hand_over)
                 || wait

@@ -15,14 +15,14 @@ use rebound_server::valkey::{
 #[derive(Default)]
 pub(super) struct StaleReadCheck {
     detector: StaleReadDetector,
-    /// Indexed by client: the node that admitted its last read, and that node's replication status.
+    /// Indexed by host: the node that admitted its last read, and that node's replication status.
     served_by: Vec<Option<(NodeId, ReplicationStatus)>>,
 }
 
 impl Check for StaleReadCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
-        EventKind::Gate,
-        EventKind::Issued,
+        EventKind::ReadGate,
+        EventKind::IssuedWrite,
         EventKind::Element,
         EventKind::Ended,
     ]);
@@ -30,8 +30,15 @@ impl Check for StaleReadCheck {
     fn new(plan: &Plan) -> StaleReadCheck {
         StaleReadCheck {
             detector: StaleReadDetector::new(plan),
-            served_by: vec![None; plan.clients() as usize],
+            served_by: vec![None; (plan.servers() + plan.clients()) as usize],
         }
+    }
+
+    fn applies_to(plan: &Plan) -> bool {
+        let mut workloads = plan.groups.iter().map(|group| &group.workload);
+        let has_reader = workloads.clone().any(|load| load.mix.reads_values());
+        let has_writer = workloads.any(|load| load.most_writes() > 0);
+        plan.has_external_clients() || (has_reader && has_writer)
     }
 
     fn memory(&self) -> u64 {
@@ -43,19 +50,20 @@ impl Check for StaleReadCheck {
         self.served_by.fill(None);
     }
 
-    #[inline]
+    #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
-        if let Event::Client(..) = event {
-            self.feed_detector(now, event, state, findings)
-        } else {
-            self.on_gate_event(&state.plan, event)
+        if let Event::Node(..) = event {
+            self.on_gate_event(event);
+        } else if let Some(stale) = self.detector.observe(now, event) {
+            self.report(now, &stale, state, findings);
         }
     }
 }
 
 impl StaleReadCheck {
     /// Remembers the node that admits a read.
-    fn on_gate_event(&mut self, plan: &Plan, event: &Event) {
+    #[inline(always)]
+    fn on_gate_event(&mut self, event: &Event) {
         if let &Event::Node(
             node,
             ServerEvent::Gate {
@@ -66,55 +74,52 @@ impl StaleReadCheck {
                 ..
             },
         ) = event
-            && let Some(client) = plan.client_at(peer)
+            && let Some(served_by) = self.served_by.get_mut(peer.0 as usize)
         {
-            self.served_by[client.0 as usize] = Some((node, status));
+            *served_by = Some((node, status));
         }
     }
 
-    /// Passes an event to the detector, and reports a stale read.
-    fn feed_detector(
-        &mut self,
+    #[cold]
+    fn report(
+        &self,
         now: Time,
-        event: &Event,
+        stale: &DetectedStaleRead,
         state: &CheckState,
         findings: &mut Findings,
     ) {
-        if let Some(stale) = self.detector.observe(now, event) {
-            let cause = match self
-                .server_status(&state.plan, &stale)
-                .map(|status| status.role)
-            {
-                Some(Role::Replica) => Cause::FromReplica,
-                Some(Role::Primary) => Cause::FromPrimary,
-                None => Cause::FromNode,
-            };
-            findings.mark_affected(cause, stale.command.0);
-            let found = |why| RawFinding::of_command(cause, now, stale.command, why);
+        let status = self.server_status(&state.plan, stale);
+        let cause = match status.map(|status| status.role) {
+            Some(Role::Replica) => Cause::FromReplica,
+            Some(Role::Primary) => Cause::FromPrimary,
+            None => Cause::FromNode,
+        };
+        findings.mark_affected(cause, stale.command.0);
+        let found = |why| RawFinding::of_command(cause, now, stale.command, why);
 
-            // The read is stale because a write that was acknowledged has never been executed.
-            let emptied_by = self
-                .detector
-                .write_record(stale.overwritten_by)
-                .and_then(|write| {
-                    let (client, number, _) = write.command;
-                    state.transactions.emptied_by(client, number)
-                });
-            match emptied_by {
-                Some(node) => findings.add_owned(cause, Owner::Servers, || {
-                    let reason = transactions::describe(&state.plan, node);
-                    found(format!("{} {reason}", self.describe(&state.plan, &stale)))
-                        .with_details([FindingDetail::RedirectInMulti])
-                }),
-                None => findings.add(cause, || found(self.describe(&state.plan, &stale))),
-            }
+        // The read is stale because a write that was acknowledged has never been executed.
+        let emptied_by = self
+            .detector
+            .write_record(stale.overwritten_by)
+            .and_then(|write| {
+                let (client, number, _) = write.command;
+                state.transactions.emptied_by(client, number)
+            });
+        match emptied_by {
+            Some(node) => findings.add_owned(cause, Owner::Servers, || {
+                let reason = transactions::describe(&state.plan, node);
+                found(format!("{} {reason}", self.describe(&state.plan, stale)))
+                    .with_details([FindingDetail::RedirectInMulti])
+            }),
+            None => findings.add(cause, || found(self.describe(&state.plan, stale))),
         }
     }
 
     /// Returns the replication status of the node that replied. A node admits and answers a read in
     /// the same turn, so the status at the gate applies.
     fn server_status(&self, plan: &Plan, stale: &DetectedStaleRead) -> Option<ReplicationStatus> {
-        let (served_by, status) = self.served_by[stale.command.0.0 as usize]?;
+        let (client, ..) = stale.command;
+        let (served_by, status) = self.served_by[plan.client_host(client).0 as usize]?;
         (Some(served_by) == plan.addresses.node(stale.from)).then_some(status)
     }
 
@@ -201,7 +206,8 @@ mod tests {
     }
 
     #[test]
-    fn it_is_off_unless_turned_on() {
-        assert_eq!(found("{}", 0), []);
+    fn it_is_on_unless_turned_off() {
+        assert_eq!(found("{}", 0).len(), 1);
+        assert_eq!(found(r#"{"stale-read": {"enabled": false}}"#, 0), []);
     }
 }

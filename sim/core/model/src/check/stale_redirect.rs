@@ -29,6 +29,7 @@ impl Check for StaleRedirectCheck {
                 via,
                 belief,
                 hops,
+                is_followed: true,
                 ..
             },
         ) = *event
@@ -97,6 +98,7 @@ mod tests {
             event: Event::Client(
                 ClientId(0),
                 ClientEvent::Hop {
+                    is_followed: true,
                     command: 7,
                     kind: CommandKind::Get,
                     from: NodeId(0),

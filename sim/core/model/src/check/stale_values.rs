@@ -1,4 +1,4 @@
-//! Detection of stale reads, which `stale-read` reports and `compare` counts.
+//! Detection of stale reads, which `stale-read` reports.
 //!
 //! Two writes are ordered only if one ended before the other was issued. A read is stale if a write
 //! to its key was acknowledged before the read was issued, and that write is ordered after the
@@ -22,26 +22,17 @@ pub(crate) struct WriteRecord {
     pub(crate) acknowledged_at: Time,
     pub(crate) command: CommandRef,
     key: u32,
-}
-
-/// An acknowledged write, linked to the earlier ones of its key.
-#[derive(Copy, Clone, Debug)]
-struct AcknowledgedWrite {
-    at: Time,
-    write: WriteId,
-    /// The last-issued write among this one and the earlier ones of its key.
+    /// The write to its key that was acknowledged just before this one, or [`WriteId::NONE`].
+    previous: WriteId,
+    /// The last-issued write among this one and those of its key that were acknowledged earlier.
     newest: WriteId,
-    /// The index of the key's previous acknowledged write, or [`NO_INDEX`].
-    previous_write: u32,
 }
-
-const NO_INDEX: u32 = u32::MAX;
 
 /// The write history of one key.
 #[derive(Copy, Clone, Debug)]
 struct KeyVersions {
-    /// The index of the latest acknowledged write.
-    latest: u32,
+    /// The latest acknowledged write, or [`WriteId::NONE`].
+    latest: WriteId,
     /// The number of unacknowledged deletions. Any of them can explain a missing value.
     removals_open: u32,
     /// The time at which the latest deletion was acknowledged.
@@ -49,7 +40,7 @@ struct KeyVersions {
 }
 
 const UNTOUCHED: KeyVersions = KeyVersions {
-    latest: NO_INDEX,
+    latest: WriteId::NONE,
     removals_open: 0,
     removed_at: None,
 };
@@ -77,7 +68,6 @@ pub struct StaleReadDetector {
     scope: HistoryCheckScope,
     writes: Vec<WriteRecord>,
     keys: Vec<KeyVersions>,
-    acknowledged: Vec<AcknowledgedWrite>,
 }
 
 impl StaleReadDetector {
@@ -93,13 +83,11 @@ impl StaleReadDetector {
     pub(crate) fn reset(&mut self) {
         self.writes.clear();
         self.keys.clear();
-        self.acknowledged.clear();
     }
 
     pub(crate) fn memory(&self) -> u64 {
         memory::of_list::<WriteRecord>(self.writes.len())
             + memory::of_list::<KeyVersions>(self.keys.len())
-            + memory::of_list::<AcknowledgedWrite>(self.acknowledged.len())
     }
 
     pub(crate) fn write_record(&self, write: WriteId) -> Option<&WriteRecord> {
@@ -107,7 +95,7 @@ impl StaleReadDetector {
     }
 
     /// Processes an event, and returns the stale read that it completes, if any.
-    #[inline]
+    #[inline(always)]
     pub fn observe(&mut self, now: Time, event: &Event) -> Option<DetectedStaleRead> {
         match HistoryEvent::of(now, event)? {
             HistoryEvent::Issued {
@@ -120,12 +108,15 @@ impl StaleReadDetector {
             }
             HistoryEvent::Read(read) => self.read(read),
             HistoryEvent::Served { writes, .. } => {
-                self.on_ended(now, writes);
+                for write in writes.first.0..writes.first.0 + u32::from(writes.count) {
+                    self.on_acknowledged(now, WriteId(write));
+                }
                 None
             }
         }
     }
 
+    #[inline(always)]
     fn key_versions_mut(&mut self, key: u32) -> &mut KeyVersions {
         let index = key as usize;
         if index >= self.keys.len() {
@@ -134,6 +125,7 @@ impl StaleReadDetector {
         &mut self.keys[index]
     }
 
+    #[inline(always)]
     fn on_issued(&mut self, now: Time, command: CommandRef, writes: WriteRange, keys: WrittenKeys) {
         for index in 0..writes.count {
             let key = keys.key(index);
@@ -142,6 +134,8 @@ impl StaleReadDetector {
                 acknowledged_at: Time::NEVER,
                 command,
                 key,
+                previous: WriteId::NONE,
+                newest: WriteId::NONE,
             });
             if command.2.writes() == WriteEffect::Removes {
                 self.key_versions_mut(key).removals_open += 1;
@@ -149,62 +143,58 @@ impl StaleReadDetector {
         }
     }
 
-    /// Records the acknowledgement of a command's writes, each at the head of its key's list.
-    fn on_ended(&mut self, now: Time, WriteRange { first, count }: WriteRange) {
-        for write in first.0..first.0 + u32::from(count) {
-            let Some(written) = self.writes.get_mut(write as usize) else {
-                return;
-            };
-            written.acknowledged_at = now;
-            let WriteRecord {
-                issued_at: issued,
-                command: (_, _, kind),
-                key,
-                ..
-            } = *written;
+    /// Puts a write at the head of its key's list of acknowledged writes.
+    #[inline(always)]
+    fn on_acknowledged(&mut self, now: Time, write: WriteId) {
+        let Some(&record) = self.write_record(write) else {
+            return;
+        };
 
-            let index = self.acknowledged.len() as u32;
-            let state = self.key_versions_mut(key);
-            let before = std::mem::replace(&mut state.latest, index);
-            if kind.writes() == WriteEffect::Removes {
-                state.removals_open -= 1;
-                state.removed_at = Some(now);
-            }
-
-            let write = WriteId(write);
-            // `newest` is the acknowledged write of this key that was issued last. If that one is
-            // not ordered after a value, no other is.
-            let newest = self
-                .acknowledged
-                .get(before as usize)
-                .map(|before| before.newest)
-                .filter(|newest| self.writes[newest.0 as usize].issued_at > issued)
-                .unwrap_or(write);
-            self.acknowledged.push(AcknowledgedWrite {
-                at: now,
-                write,
-                newest,
-                previous_write: before,
-            });
+        let state = self.key_versions_mut(record.key);
+        let previous = std::mem::replace(&mut state.latest, write);
+        if record.command.2.writes() == WriteEffect::Removes {
+            state.removals_open -= 1;
+            state.removed_at = Some(now);
         }
+
+        // If the write that was issued last is not ordered after a value, no other is.
+        let newest = self
+            .write_record(previous)
+            .map(|previous| previous.newest)
+            .filter(|newest| self.writes[newest.0 as usize].issued_at > record.issued_at);
+        let record = &mut self.writes[write.0 as usize];
+        record.acknowledged_at = now;
+        record.previous = previous;
+        record.newest = newest.unwrap_or(write);
     }
 
-    /// Returns the evidence if `read` is stale.
-    #[inline]
+    /// Returns the evidence if `read` is stale. Most reads return the newest value.
+    #[inline(always)]
     fn read(&self, read: CompletedRead) -> Option<DetectedStaleRead> {
+        let state = self.keys.get(read.key as usize)?;
+        let latest = self.write_record(state.latest)?;
+        if read.value == StoredValue::Text(latest.newest) {
+            return None;
+        }
+        self.read_of_other_value(read, state)
+    }
+
+    #[inline(never)]
+    fn read_of_other_value(
+        &self,
+        read: CompletedRead,
+        state: &KeyVersions,
+    ) -> Option<DetectedStaleRead> {
         let key = read.key;
         let value = read.value;
         let issued = read.issued_at;
-        let state = self.keys.get(key as usize)?;
-        let mut latest = self.acknowledged.get(state.latest as usize)?;
-        if value == StoredValue::Text(latest.newest) {
-            return None;
-        }
 
         // Only writes that were acknowledged before the read was issued count.
-        while latest.at >= issued {
-            latest = self.acknowledged.get(latest.previous_write as usize)?;
+        let mut latest = state.latest;
+        while self.write_record(latest)?.acknowledged_at >= issued {
+            latest = self.write_record(latest)?.previous;
         }
+        let newest = self.write_record(latest)?.newest;
 
         let written = match value {
             // A deletion that is not acknowledged yet may explain the missing value.
@@ -218,21 +208,20 @@ impl StaleReadDetector {
             let issued = self.writes[write.0 as usize].issued_at;
             written.is_none_or(|written| issued > written)
         };
-        if !overwrites(latest.newest) || !self.scope.covers_read(&read) {
+        if !overwrites(newest) || !self.scope.covers_read(&read) {
             return None;
         }
 
         // The earliest overwriting write determines how long the value had been stale.
-        let mut first = latest.newest;
-        let mut older = Some(latest);
-        while let Some(acknowledged) = older {
-            if !overwrites(acknowledged.newest) {
-                break;
+        let mut first = newest;
+        let mut older = latest;
+        while let Some(record) = self.write_record(older)
+            && overwrites(record.newest)
+        {
+            if overwrites(older) {
+                first = older;
             }
-            if overwrites(acknowledged.write) {
-                first = acknowledged.write;
-            }
-            older = self.acknowledged.get(acknowledged.previous_write as usize);
+            older = record.previous;
         }
 
         Some(DetectedStaleRead {

@@ -93,7 +93,7 @@ pub(super) fn gate(node: u16, verdict: GateVerdict) -> Event {
                 failover: FailoverState::InProgress,
                 link: LinkState::Down,
             },
-            is_ruled: false,
+            rule_use: None,
         },
     )
 }

@@ -16,6 +16,7 @@ pub(super) struct ThunderingHerdCheck {
 
 impl Check for ThunderingHerdCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
+        EventKind::ReadGate,
         EventKind::Gate,
         EventKind::RedirectGate,
         EventKind::ForwardGate,

@@ -35,7 +35,7 @@ impl RedirectedTransactions {
         }
     }
 
-    /// Takes an event with which a client follows a redirect or ends a command.
+    /// Takes an event with which a client notices a redirect or ends a command.
     #[inline(always)]
     pub(super) fn on_progress(&mut self, event: &Event) {
         if !self.open.is_empty() {

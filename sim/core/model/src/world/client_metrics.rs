@@ -291,6 +291,10 @@ impl ClientMetrics {
             outages.on_failed(target, issued, now);
         } else {
             outages.on_served(target, issued, now, prompt);
+            // The outage of its own kind has just ended.
+            for outages in &mut client.outages_by_kind {
+                outages.on_other_served(target, now);
+            }
         }
 
         // A client that hangs in a read sends no write, but it is not thinking either.

@@ -142,6 +142,9 @@ impl ActiveRun<'_> {
     pub(super) fn begin_random_fault(&mut self, index: u16, sched: &mut Scheduler) {
         let plan = self.state.plan.clone();
         let lasts = self.state.sampled_faults[usize::from(index)].lasts;
+        let coverage = &mut self.state.recorder.coverage;
+        coverage.random_faults.push(index.into());
+
         self.begin_fault(
             &plan.faults.specs[usize::from(index)].action,
             Some(lasts),

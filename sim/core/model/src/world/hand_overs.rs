@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::trace::FaultKind;
+use crate::trace::{Event, FaultKind};
+use rebound_client::ClientId;
 use rebound_net::HostId;
 use rebound_scenario::results::HandOverCounts;
 use rebound_scenario::scenario::Plan;
@@ -16,9 +17,7 @@ pub(super) struct HandOverTracker {
     open: Vec<OpenHandOver>,
     /// By host: its latest request that was counted. This is the fast path of a bouncing request.
     latest: Vec<Option<u32>>,
-    /// The requests to which the stated rule has applied.
-    ruled: BTreeSet<(HostId, u32)>,
-    counts: HandOverCounts,
+    pub(super) counts: HandOverCounts,
 }
 
 struct OpenHandOver {
@@ -34,48 +33,35 @@ impl HandOverTracker {
             plan: Arc::clone(plan),
             open: Vec::new(),
             latest: Vec::new(),
-            ruled: BTreeSet::new(),
             counts: HandOverCounts::default(),
         }
     }
 
-    /// Returns the counts, if a hand-over has begun or the scenario states a rule.
-    pub(super) fn counts(&self) -> Option<HandOverCounts> {
-        if self.plan.stated_rule().is_some() {
-            return Some(HandOverCounts {
-                requests: self.ruled.len() as u64,
-                ..self.counts
-            });
+    /// Takes a request that reaches `node`. Returns its client if it meets a hand-over for the first
+    /// time.
+    #[inline(always)]
+    pub(super) fn on_request(
+        &mut self,
+        node: NodeId,
+        role: Role,
+        peer: HostId,
+        number: Option<u32>,
+    ) -> Option<ClientId> {
+        if self.open.is_empty() || self.latest.get(peer.0 as usize) == Some(&number) {
+            return None;
         }
-        (self.counts.total > 0).then_some(self.counts)
+        self.count_request(node, role, peer, number?)
     }
 
-    #[inline(always)]
-    pub(super) fn observe_node(&mut self, node: NodeId, event: &ServerEvent) {
-        if let ServerEvent::Gate {
-            peer,
-            number,
-            belief,
-            is_ruled,
-            ..
-        } = *event
-        {
-            if is_ruled && let Some(number) = number {
-                self.ruled.insert((peer, number));
-            }
-            if !self.open.is_empty() && self.latest.get(peer.0 as usize) != Some(&number) {
-                self.on_request(node, belief.role, peer, number);
-            }
-        } else if let ServerEvent::Failover { state, target, .. } = *event {
+    /// Begins or ends a hand-over. That of a node ends when it dies.
+    pub(super) fn observe(&mut self, event: &Event) {
+        if let Event::Node(node, ServerEvent::Failover { state, target, .. }) = *event {
             let target = target.and_then(|target| self.plan.addresses.node(target));
             self.on_failover_state(node, state, target);
-        }
-    }
-
-    /// Ends the hand-over of a node that dies.
-    pub(super) fn observe_fault(&mut self, kind: FaultKind, host: HostId) {
-        if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
-            let node = self.plan.node_at(host);
+        } else if let Event::Fault { kind, from, .. } = *event
+            && matches!(kind, FaultKind::Crash | FaultKind::HostDown)
+        {
+            let node = self.plan.node_at(from);
             self.open.retain(|open| Some(open.old_primary) != node);
         }
     }
@@ -95,23 +81,28 @@ impl HandOverTracker {
     }
 
     #[cold]
-    fn on_request(&mut self, node: NodeId, role: Role, peer: HostId, number: Option<u32>) {
+    fn count_request(
+        &mut self,
+        node: NodeId,
+        role: Role,
+        peer: HostId,
+        number: u32,
+    ) -> Option<ClientId> {
         let is_met = |open: &&mut OpenHandOver| {
             open.old_primary == node || (open.target == Some(node) && role == Role::Replica)
         };
-        let (Some(_), Some(number)) = (self.plan.client_at(peer), number) else {
-            return;
-        };
-        let Some(open) = self.open.iter_mut().find(is_met) else {
-            return;
-        };
+        let client = self.plan.client_at(peer)?;
+        let open = self.open.iter_mut().find(is_met)?;
 
         let host = peer.0 as usize;
         self.latest.resize(self.latest.len().max(host + 1), None);
         self.latest[host] = Some(number);
-        if open.requests.insert((peer, number)) {
-            self.counts.requests += 1;
-            self.counts.met += u64::from(open.requests.len() == 1);
+        if !open.requests.insert((peer, number)) {
+            return None;
         }
+
+        self.counts.requests += 1;
+        self.counts.met += u64::from(open.requests.len() == 1);
+        Some(client)
     }
 }

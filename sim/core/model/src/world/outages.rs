@@ -16,6 +16,10 @@ use rebound_scenario::results::{Margin, ReadOrWrite};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, HashSlot, NodeId};
 
+/// The longest pause that counts as part of an outage once the client's other kind of command is
+/// served. Such a client is working, and only has nothing of this kind to send.
+const LONGEST_IDLENESS: Duration = Duration::millis(250);
+
 /// The part of the data that a command needs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum OutageScope {
@@ -98,6 +102,8 @@ struct OngoingOutage {
     busy_until: Time,
     /// Like `busy_until`, but also with the waits and failures of the other kind of command.
     waiting_until: Time,
+    /// The first time since the last failure at which the shard served the other kind of command.
+    other_served_at: Option<Time>,
 }
 
 impl OngoingOutage {
@@ -230,9 +236,15 @@ impl ClientOutageTracker {
         let [_, ended] = &mut self.longest;
         let ends =
             |outage: &mut OngoingOutage| [target, OutageScope::Keyless].contains(&outage.scope);
-        for outage in self.ongoing_outages.extract_if(.., ends) {
+        for mut outage in self.ongoing_outages.extract_if(.., ends) {
             let since = outage.since.min(issued);
             if issued > outage.busy_until + ClientOutage::LONGEST_SILENCE {
+                self.served_after_silence.push((outage, now));
+            } else if let Some(idle_since) = outage.other_served_at
+                && issued > idle_since + LONGEST_IDLENESS
+                && prompt
+            {
+                outage.waiting_until = outage.waiting_until.max(idle_since);
                 self.served_after_silence.push((outage, now));
             } else {
                 ended.keep_longer(target, [since, now], true);
@@ -264,6 +276,15 @@ impl ClientOutageTracker {
         }
     }
 
+    /// Records that `scope` has served a command of the other kind.
+    pub(super) fn on_other_served(&mut self, scope: OutageScope, now: Time) {
+        for outage in &mut self.ongoing_outages {
+            if outage.scope == scope {
+                outage.other_served_at.get_or_insert(now);
+            }
+        }
+    }
+
     /// Records a command that failed `at` a time, which is [`Time::NEVER`] if it is unfinished.
     pub(super) fn on_failed(&mut self, scope: OutageScope, issued: Time, at: Time) {
         self.mark_busy(scope, issued, at);
@@ -275,6 +296,7 @@ impl ClientOutageTracker {
             Some(outage) => {
                 outage.since = issued.min(outage.since);
                 outage.failures = [outage.failures[1], at];
+                outage.other_served_at = None;
             }
             None => self.ongoing_outages.push(OngoingOutage {
                 scope,
@@ -282,6 +304,7 @@ impl ClientOutageTracker {
                 failures: [Time::ZERO, at],
                 busy_until: at,
                 waiting_until: at,
+                other_served_at: None,
             }),
         }
     }
@@ -398,6 +421,19 @@ mod tests {
         assert_eq!(measure(&[10, 14], Some(15), 0, ENDING), [(5, true)]);
         assert_eq!(measure(&[10, 14], Some(29), 0, ENDING), [(4, true)]);
         assert_eq!(measure(&[10, 14], Some(29), 20, ENDING), [(10, true)]);
+    }
+
+    #[test]
+    fn a_short_pause_does_not_count_while_the_other_kind_is_served() {
+        let millisecond = |count| Time::ZERO + Duration::millis(count);
+        for (other_scope, length) in [(A, 120), (B, 900)] {
+            let mut outages = ClientOutageTracker::default();
+            outages.on_failed(A, millisecond(0), millisecond(10));
+            outages.on_other_served(other_scope, millisecond(120));
+            outages.on_served(A, millisecond(899), millisecond(900), true);
+            outages.end(ENDING, |_, period| Some(period.start));
+            assert_eq!(outages.longest(), Duration::millis(length));
+        }
     }
 
     #[test]

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use super::ActiveRun;
 use super::client_metrics::ClientMetrics;
 use super::counters::RunCounters;
-use super::hand_overs::HandOverTracker;
+use super::coverage::CoverageTracker;
 use super::steps::TimelineStepTracker;
 use super::warm_up::ClientStartBarrier;
 use crate::check::{Checks, EventKind};
@@ -24,7 +24,7 @@ use rebound_server::valkey::{Message, MgetValueTable, NodeId, ServerEvent};
 pub(super) struct TraceRecorder {
     pub(super) hash: TraceHasher,
     pub(super) counters: RunCounters,
-    pub(super) hand_overs: HandOverTracker,
+    pub(super) coverage: CoverageTracker,
     pub(super) metrics: ClientMetrics,
     pub(super) checks: Checks,
     pub(super) steps: TimelineStepTracker,
@@ -36,7 +36,7 @@ impl TraceRecorder {
         TraceRecorder {
             hash: TraceHasher::default(),
             counters: RunCounters::default(),
-            hand_overs: HandOverTracker::new(plan),
+            coverage: CoverageTracker::new(plan),
             metrics: ClientMetrics::new(plan),
             checks,
             steps: TimelineStepTracker::new(plan),
@@ -48,7 +48,7 @@ impl TraceRecorder {
     pub(super) fn reset(&mut self, plan: &Arc<Plan>) {
         self.hash.reset();
         self.counters = RunCounters::default();
-        self.hand_overs = HandOverTracker::new(plan);
+        self.coverage = CoverageTracker::new(plan);
         self.metrics.reset();
         self.checks.reset(plan);
         self.steps.reset();
@@ -103,7 +103,7 @@ impl TraceRecorder {
             Event::Sentinel { .. } | Event::Fault { .. } => {
                 self.hash.absorb(now, event);
                 if let Event::Fault { kind, from, .. } = *event {
-                    self.hand_overs.observe_fault(kind, from);
+                    self.coverage.observe_change(now, event);
                     self.metrics.observe_fault(now, kind, from);
                 }
                 self.publish(sink, now, event);
@@ -141,9 +141,15 @@ impl TraceRecorder {
     ) {
         self.hash.absorb_node(now, id, event);
         self.counters.observe_node(event);
-        self.hand_overs.observe_node(id, event);
+        self.coverage.observe_node(now, id, event);
         self.metrics.observe_node(now, id, event);
-        if sink.wants_records() || self.checks.has_subscriber(EventKind::of_node(event)) {
+
+        // Admitted reads are frequent, and their few checks are cheaper inline.
+        let kind = EventKind::of_node(event);
+        if kind == EventKind::ReadGate && !sink.wants_records() {
+            let record = Event::Node(id, *event);
+            self.checks.observe_kind(EventKind::ReadGate, now, &record);
+        } else if sink.wants_records() || self.checks.has_subscriber(kind) {
             self.publish(sink, now, &Event::Node(id, *event));
         }
     }
@@ -160,11 +166,20 @@ impl TraceRecorder {
         let kind = EventKind::of_client(event);
         self.hash.absorb_client(now, id, event);
         self.counters.observe_client(event);
+        self.coverage.observe_client(now, id, event);
         self.metrics.observe_client(now, id, event);
-        if sink.wants_records() || self.checks.has_subscriber(kind) {
-            let record = Event::Client(id, *event);
-            sink.record(now, &record);
-            self.checks.observe_kind(kind, now, &record);
+
+        // Each branch compiles to the checks of its own kind.
+        let record = || Event::Client(id, *event);
+        if sink.wants_records() {
+            self.publish(sink, now, &record());
+        } else if kind == EventKind::Ended {
+            self.checks.observe_kind(EventKind::Ended, now, &record());
+        } else if kind == EventKind::IssuedWrite {
+            self.checks
+                .observe_kind(EventKind::IssuedWrite, now, &record());
+        } else if self.checks.has_subscriber(kind) {
+            self.publish(sink, now, &record());
         }
     }
 

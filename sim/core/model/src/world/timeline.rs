@@ -1,6 +1,7 @@
 //! The scenario's timeline: steps that run at a fixed time, on a trigger or in sequence.
 
 use super::steps::TimelineStepProblem;
+use super::warm_up::earliest_time_of;
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_engine::Time;
@@ -30,7 +31,8 @@ impl ActiveRun<'_> {
         let item = &self.state.plan.timeline[usize::from(index)];
         match item.occasion {
             StepTiming::At(at) => {
-                sched.schedule(at + item.after, ScheduledEvent::Timeline(index).into())
+                let due = (at + item.after).max(earliest_time_of(&item.action));
+                sched.schedule(due, ScheduledEvent::Timeline(index).into())
             }
             StepTiming::Then(_) if index == 0 => self.schedule_sequence_step(index, sched),
             StepTiming::Then(_) => {}

@@ -37,6 +37,7 @@ impl TraceRecorder {
         let visit = plan.visit.as_deref();
 
         for (id, open) in (0..).map(ClientId).zip(&conclusion.open_commands) {
+            self.coverage.count_unfinished(id, open);
             self.metrics.count_unfinished(id, at, open.iter().copied());
             self.metrics.end_outages(id, at, self.checks.service());
         }
@@ -150,6 +151,7 @@ impl TraceRecorder {
 
         let external = (plan.modelled_clients()..).map(ClientId);
         for (id, departure) in external.zip(visit.departures()) {
+            self.coverage.count_unfinished(id, &departure.unfinished);
             let metrics = &mut self.metrics;
             let mut oldest: Option<&_> = None;
             for pending in &departure.unfinished {
@@ -206,6 +208,9 @@ impl TraceRecorder {
 
         let steps = conclusion.steps;
         let verdict = self.verdict(&steps);
+        let coverage = self
+            .coverage
+            .report(plan, version, &steps, self.counters.hops.total);
         let causes = self.checks.findings.counts_by_cause();
 
         let found = self.checks.take_findings();
@@ -262,7 +267,7 @@ impl TraceRecorder {
             },
             hops: self.counters.hops.clone(),
             bounces: self.checks.bounces(),
-            hand_overs: self.hand_overs.counts(),
+            hand_overs: self.coverage.hand_over_counts(),
             errors: ClientGroupTally::errors_of(groups),
             groups: groups.iter().map(ClientGroupTally::report).collect(),
             resyncs: resyncs_by_name(plan, version, &self.counters.resyncs),
@@ -281,6 +286,7 @@ impl TraceRecorder {
                 .collect(),
             bounced_clients: None,
             harm: None,
+            coverage: Some(coverage),
         };
         if verdict == Verdict::Clean && report.has_untested_rule() {
             report.verdict = Verdict::Inconclusive;

@@ -1,17 +1,15 @@
-//! Holds clients back until the replicas have connected at the start of a run.
+//! Connects the replicas at the start of a run, and holds clients back until then.
 //!
-//! A scenario describes a deployment that has been running for a while, but its replicas connect in
-//! the first milliseconds. Clients can tell only under `min-replicas-to-write` (`NOREPLICAS`) and
-//! `replica-serve-stale-data no` (`MASTERDOWN`), so they wait only under those settings.
-//!
-//! `CLUSTER SETSLOT` can tell too, because it waits only for connected replicas. A distant replica
-//! would need seconds for its handshake, so that has no delay if the operator sends this command.
+//! A scenario describes a deployment that has been running for a while, so the first handshakes
+//! have neither delay nor loss. They still take some microseconds. Clients can tell only under
+//! `min-replicas-to-write` (`NOREPLICAS`) and `replica-serve-stale-data no` (`MASTERDOWN`), so they
+//! wait only under those settings. A `FAILOVER` waits too.
 
 use rebound_engine::{Duration, Time};
 
 use super::{ActiveRun, ScheduledEvent, Scheduler};
 use crate::trace::Event;
-use rebound_scenario::scenario::{NodePlan, Plan};
+use rebound_scenario::scenario::{Action, NodePlan, Plan};
 use rebound_server::valkey::{CommandKind, LinkState, NodeId, Role, ServerEvent};
 
 /// The longest wait. A replica that is misconfigured never connects.
@@ -20,21 +18,27 @@ const MAX_WAIT: Duration = Duration::secs(5);
 /// The shortest interval at which a waiting client checks again.
 const MIN_RETRY: Duration = Duration::micros(500);
 
-/// The time for which the paths from replicas to their primaries have no delay.
+/// The time for which the paths from replicas to their primaries have no delay or loss.
 const INSTANT_HANDSHAKE: Duration = Duration::millis(2);
 
+/// The time by which the first handshakes have ended, at the default cost of a command.
+const HANDSHAKE_END: Time = Time(Duration::micros(250).0);
+
+/// Returns the earliest time for a step. `FAILOVER` needs a replica that has connected.
+pub(super) fn earliest_time_of(action: &Action) -> Time {
+    let mut commands = action.commands().iter();
+    if commands.any(|command| command.kind() == CommandKind::Failover) {
+        HANDSHAKE_END
+    } else {
+        Time::ZERO
+    }
+}
+
 impl ActiveRun<'_> {
-    /// Lets modelled replicas connect at once if the operator sends `CLUSTER SETSLOT`. Real ones
-    /// have connected before the run.
+    /// Lets modelled replicas connect at once. Real ones have connected before the run.
     pub(super) fn hurry_first_handshakes(&mut self, sched: &mut Scheduler) {
-        let plan = &self.state.plan;
-        if plan.cluster.is_none() || self.state.real.is_some() {
-            return;
-        }
-        let sends_setslot = plan.reshardings().next().is_some()
-            || (plan.operators_commands())
-                .any(|command| command.kind() == CommandKind::ClusterSetSlot);
-        if sends_setslot {
+        let mut nodes = self.state.plan.nodes.iter();
+        if self.state.real.is_none() && nodes.any(|node| node.replica_of.is_some()) {
             self.set_replication_paths_instant(true);
             sched.schedule(
                 Time::ZERO + INSTANT_HANDSHAKE,
@@ -46,12 +50,10 @@ impl ActiveRun<'_> {
     #[cold]
     pub(super) fn set_replication_paths_instant(&mut self, is_instant: bool) {
         let plan = &self.state.plan;
-        for (id, node) in (0..).map(NodeId).zip(&plan.nodes) {
-            if let Some(primary) = node.replica_of {
-                let (from, to) = (plan.node_host(id), plan.node_host(primary));
-                self.state.net.set_instant(from, to, is_instant);
-            }
-        }
+        let nodes = (0..).map(NodeId).zip(&plan.nodes);
+        let paths = nodes
+            .filter_map(|(id, node)| Some((plan.node_host(id), plan.node_host(node.replica_of?))));
+        self.state.net.set_instant(paths, is_instant);
     }
 }
 

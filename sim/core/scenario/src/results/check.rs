@@ -3,6 +3,8 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::RunCoverage;
+
 /// The result for one regression seed or expectation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -27,6 +29,15 @@ pub struct ScenarioTestResult {
     pub note: Option<String>,
     /// The command that reproduces a difference.
     pub replay: Option<String>,
+    /// The parts of the scenario that its runs exercised. Missing for a retest and a kept test.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<RunCoverage>,
+    /// The parts that it needs, and that its runs did not exercise. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub untested: Vec<String>,
+    /// The limits of the result, as `run` or `sweep` prints them. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub caveats: Vec<String>,
 }
 
 /// The kind of a checked item.
@@ -49,8 +60,7 @@ pub enum CheckOutcome {
     Drifted,
     /// Not as expected.
     Failed,
-    /// Too few seeds were run to judge the expectation, and they do not refute it. For a regression
-    /// seed: its run has tested nothing.
+    /// The runs do not refute it, but they are too few or have not tested it.
     NotJudged,
 }
 

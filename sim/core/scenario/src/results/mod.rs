@@ -2,7 +2,9 @@
 
 mod cause;
 mod check;
+mod check_coverage;
 mod choices;
+mod coverage;
 mod detail;
 mod finding_data;
 mod finding_detail;
@@ -36,7 +38,11 @@ pub use crate::scenario::check_config::{
 pub use crate::scenario::check_id::{CheckClass, CheckDescription, CheckEvidence, CheckId, Harm};
 pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};
 pub use check::{CheckOutcome, ScenarioTestKind, ScenarioTestResult, ScenarioTestTotals};
+pub use check_coverage::CheckCoverage;
 pub use choices::RecordedRandomChoices;
+pub use coverage::{
+    FailoverPhase, GroupCoverage, RequestsByPhase, RuleLineCoverage, RunCoverage, StepCoverage,
+};
 pub use detail::{
     FlaggedCleanContrast, HeatMapRow, HistogramBucket, LogScaleHistogram,
     MetricHistogramsByVerdict, RedirectHeatMap, RedirectHeatMapTally, RunBins, SweepDetailReport,

@@ -11,7 +11,7 @@ use super::finding_data::FindingCauseAndSubjects;
 use super::resyncs::ResyncCounts;
 use super::service::ClientGroupReport;
 use super::steps::{BudgetExhaustion, StepReport};
-use super::{CallCounts, CheckId, ClientTraffic, Owner, RunHarm};
+use super::{CallCounts, CheckId, ClientTraffic, Owner, RunCoverage, RunHarm};
 use crate::scenario::FormerDefaults;
 use crate::scenario::programs::ProgramReport;
 use rebound_client::ClientId;
@@ -19,7 +19,7 @@ use strum::IntoStaticStr;
 
 /// The model version. One scenario, behaviour and seed give one trace and one set of findings within
 /// a version. `.ci/update-model --raise` raises it, and a test fails if a run changes without that.
-pub const MODEL: &str = "23";
+pub const MODEL: &str = "24";
 
 /// The verdict on a run.
 #[derive(
@@ -111,7 +111,7 @@ pub struct RunReport {
     pub commands: CommandCounts,
     /// Lost and duplicated writes.
     pub writes: WriteCounts,
-    /// Redirects that were followed.
+    /// Redirects that commands received.
     pub hops: RedirectCounts,
     /// The redirects of each bounced command after its first.
     pub bounces: BounceCounts,
@@ -160,6 +160,9 @@ pub struct RunReport {
     /// The harm to the clients. Missing if the run was not judged, or a stored report lacks it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub harm: Option<RunHarm>,
+    /// The parts of the scenario that the run exercised. Missing if a stored report lacks them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<RunCoverage>,
 }
 
 /// A client with commands that were redirected more often than the `bounce` check allows.
@@ -256,7 +259,7 @@ pub struct RedirectCounts {
     pub histogram: Vec<u64>,
 }
 
-/// The bounces of a run. A command bounces if it follows more redirects than the `bounce` check
+/// The bounces of a run. A command bounces if it receives more redirects than the `bounce` check
 /// allows, and each of them after its first is a bounce.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

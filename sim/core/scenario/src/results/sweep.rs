@@ -15,7 +15,7 @@ use super::run::{
 };
 use super::service::ClientGroupReport;
 use super::steps::{BudgetExhaustion, StepSweepSummary};
-use super::{CheckId, NotableRuns, OwnerTally};
+use super::{CheckId, NotableRuns, OwnerTally, RunCoverage};
 use crate::scenario::FormerDefaults;
 
 /// The report of a sweep: `rebound sweep --format json`.
@@ -90,7 +90,7 @@ pub struct SweepReport {
     /// The causes of the findings, by check.
     #[serde(default)]
     pub causes: Causes<CauseSummary>,
-    /// Redirects that were followed.
+    /// Redirects that commands received.
     pub hops: RedirectCounts,
     /// The redirects of each bounced command after its first.
     pub bounces: BounceCounts,
@@ -98,6 +98,10 @@ pub struct SweepReport {
     /// hand-over, or an earlier release ran some of the seeds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hand_overs: Option<HandOverCounts>,
+    /// The parts of the scenario that the runs exercised. Missing if an earlier release ran some of
+    /// the seeds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<RunCoverage>,
     /// Logical commands.
     pub commands: CommandCounts,
     /// Clients of all runs.
@@ -183,16 +187,17 @@ pub struct VerdictCounts {
     pub clean: u64,
     /// At least one finding.
     pub flagged: u64,
-    /// No finding, but a step did not take effect, a budget ran out, or no run tested a stated rule.
+    /// No finding, but a step did not take effect, a budget ran out, or a part of a stated rule never ran.
     pub inconclusive: u64,
 }
 
 impl VerdictCounts {
-    /// Returns the final counts. No run is clean if all of them left a stated rule untested.
+    /// Returns the final counts. No run is clean if the sample leaves a stated rule untested. The rule
+    /// applied to no request in `untested` runs, which is all that an earlier release has recorded.
     #[must_use]
-    pub fn with_untested_runs(&self, untested: u64) -> VerdictCounts {
+    pub fn of_sample(&self, untested: u64, coverage: Option<&RunCoverage>) -> VerdictCounts {
         let mut counts = self.clone();
-        if untested == self.total() {
+        if untested == self.total() || coverage.is_some_and(RunCoverage::has_untested_rule) {
             counts.inconclusive += std::mem::take(&mut counts.clean);
         }
         counts

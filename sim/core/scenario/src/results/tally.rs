@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_server::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -21,8 +22,8 @@ use super::sweep::{
     ChainLengthBucket, LongRedirectChainSeed, SweepReport, SweepSeedCoverage, TruncatedSeedList,
     VerdictCounts,
 };
-use super::{CheckId, NotableRuns, OwnerTally, RealServersReport};
-use crate::scenario::FormerDefaults;
+use super::{CheckId, NotableRuns, OwnerTally, RealServersReport, RunCoverage};
+use crate::scenario::{FormerDefaults, Plan};
 
 /// The maximum length of each list of seeds with trace hashes.
 const MAX_LISTED: usize = 10;
@@ -83,9 +84,12 @@ pub struct SweepTally {
     stated_rule: Option<String>,
     #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
     former_defaults: FormerDefaults,
-    /// The runs that left the stated rule untested, and the lowest of them that are not flagged.
+    #[serde(default)]
+    coverage: RunCoverage,
+    /// The runs in which the stated rule applied to no request.
     #[serde(default)]
     untested_runs: u64,
+    /// The lowest runs with a stated rule that are not flagged.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     untested: Vec<SeedTraceHash>,
 }
@@ -119,7 +123,10 @@ impl SweepTally {
         };
 
         self.untested_runs += u64::from(run.has_untested_rule());
-        if run.has_untested_rule() && run.verdict != Verdict::Flagged {
+        if let Some(coverage) = &run.coverage {
+            self.coverage.add(coverage);
+        }
+        if run.stated_rule.is_some() && run.verdict != Verdict::Flagged {
             keep_lowest(&mut self.untested, [seed_and_hash()]);
         }
         match run.verdict_among_seeds() {
@@ -196,6 +203,7 @@ impl SweepTally {
         keep_lowest(&mut self.inconclusive, other.inconclusive);
         keep_lowest(&mut self.untested, other.untested);
         self.untested_runs += other.untested_runs;
+        self.coverage.add(&other.coverage);
         keep_worst(&mut self.worst, other.worst);
 
         add_counts(&mut self.findings, &other.findings);
@@ -357,11 +365,12 @@ impl SweepTally {
         let has_hand_overs = self.runs_with_counted_hand_overs == done
             && (self.hand_overs.total > 0 || self.stated_rule.is_some());
 
-        let verdicts = self.verdicts.with_untested_runs(self.untested_runs);
-        let inconclusive = if self.untested_runs == done {
-            &self.untested
-        } else {
+        let coverage = self.coverage.if_complete(done);
+        let verdicts = self.verdicts.of_sample(self.untested_runs, coverage);
+        let inconclusive = if verdicts == self.verdicts {
             &self.inconclusive
+        } else {
+            &self.untested
         };
 
         SweepReport {
@@ -407,6 +416,7 @@ impl SweepTally {
             hops: self.hops.clone(),
             bounces: self.bounces.clone(),
             hand_overs: has_hand_overs.then_some(self.hand_overs),
+            coverage: coverage.cloned(),
             commands: self.commands.clone(),
             clients: self.clients.clone(),
             errors: self.errors.clone(),
@@ -445,6 +455,20 @@ pub struct SweepIdentity<'a> {
     pub not_compared: Option<String>,
     /// The seeds.
     pub seeds: std::ops::Range<u64>,
+}
+
+impl<'a> SweepIdentity<'a> {
+    /// Identifies the runs of `plan` under `version`.
+    pub fn of(plan: &'a Plan, version: &'a Behaviour, seeds: std::ops::Range<u64>) -> Self {
+        SweepIdentity {
+            scenario: &plan.name,
+            scenario_path: &plan.path,
+            scenario_hash: format!("{:032x}", plan.hash),
+            version: version.name,
+            not_compared: plan.not_compared(version),
+            seeds,
+        }
+    }
 }
 
 /// Returns one run's term of the digest. The digest is a sum, so the order of runs does not matter.
@@ -561,6 +585,7 @@ mod tests {
         let mut histogram = vec![3; 1 + (chain % 4) as usize];
         histogram[0] += chain;
         RunReport {
+            coverage: None,
             schema: RunReport::SCHEMA.to_owned(),
             scenario: "s".to_owned(),
             scenario_hash: "0".repeat(32),

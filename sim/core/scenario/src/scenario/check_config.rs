@@ -1,7 +1,5 @@
 //! The settings of the checks.
 
-use std::sync::Arc;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -30,10 +28,11 @@ macro_rules! checks_config {
 
         impl ChecksConfig {
             /// Returns `true` if `check` is on.
-            pub const fn is_enabled(&self, check: CheckId) -> bool {
-                match check {
-                    $(CheckId::$Check => self.$field.enabled,)*
-                }
+            pub fn is_enabled(&self, check: CheckId) -> bool {
+                let stated: Option<bool> = match check {
+                    $(CheckId::$Check => self.$field.enabled.into(),)*
+                };
+                stated.unwrap_or(true)
             }
         }
     };
@@ -87,26 +86,19 @@ impl ChecksConfig {
 }
 
 impl Plan {
-    /// Returns this plan with `stale-read` on, for a job that counts stale reads. A scenario that
-    /// sets `enabled` keeps its choice, and the values of real clients do not identify their writes.
-    pub fn with_stale_read_check(self: &Arc<Plan>) -> Arc<Plan> {
-        if self.states_stale_read_check() || self.has_external_clients() {
-            return Arc::clone(self);
+    /// Returns whether `check` is on. The values of real clients seldom identify their writes, so
+    /// `stale-read` judges a scenario with such clients only if it says so.
+    pub fn has_check(&self, check: CheckId) -> bool {
+        if check == CheckId::StaleRead && self.has_external_clients() {
+            return self.checks.stale_read.enabled == Some(true);
         }
-
-        let mut plan = Plan::clone(self);
-        plan.checks.stale_read.enabled = true;
-        Arc::new(plan)
-    }
-
-    pub(super) fn states_stale_read_check(&self) -> bool {
-        self.written["checks"]["stale-read"]["enabled"].is_boolean()
+        self.checks.is_enabled(check)
     }
 
     /// Returns whether `group` has chosen to read from replicas, so that its stale reads are no
     /// fault.
     pub fn accepts_stale_reads(&self, group: &ClientGroup) -> bool {
-        let stated = &self.document.checks.stale_read;
+        let stated = &self.checks.stale_read;
         if stated.readonly_clients {
             return false;
         }
@@ -120,7 +112,7 @@ impl Plan {
             node.is_some_and(|node| self.root_of(node) != node)
         });
         let stays_at_replicas = starts_at_replicas && !finds_primary;
-        group.policy.readonly || (stays_at_replicas && !stated.enabled)
+        group.policy.readonly || (stays_at_replicas && stated.enabled != Some(true))
     }
 }
 
@@ -277,9 +269,11 @@ pub struct EarlyUnblockCheckConfig {
 #[serde(deny_unknown_fields, default)]
 #[serde(expecting = "an object")]
 pub struct StaleReadCheckConfig {
-    /// Turns the check on or off. Default on in `compare`, and otherwise off, because it stores the
-    /// history of a run.
-    pub enabled: bool,
+    /// Turns the check on or off. By default it is on, except for real clients and for clients that
+    /// stay at the replicas where they start.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "bool")]
+    pub enabled: Option<bool>,
     /// Also checks clients that have sent `READONLY`, although they accept stale reads.
     pub readonly_clients: bool,
 }

@@ -98,6 +98,7 @@ pub use rebound_server::text::QuotedName;
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{defect_named, version_named};
 pub use removed_libraries::removed_library;
+pub use stated_rule::RuleLine;
 pub use string_or_object::ClientPolicySpec;
 pub use syntax::to_yaml::to_yaml;
 pub use validation_status::floating_version_notice;

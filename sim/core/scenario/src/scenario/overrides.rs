@@ -1,7 +1,7 @@
 //! Overrides of single settings of a scenario, as `--set` gives them.
 
 use std::str::FromStr;
-use std::sync::{Arc, LazyLock};
+use std::sync::LazyLock;
 
 use derive_more::Display;
 use rebound_stored::migrations::library_names::find_removed;
@@ -732,9 +732,6 @@ impl Plan {
         plan.file_hash = self.file_hash;
         plan.former_defaults = former_defaults;
         plan.client_secret.clone_from(&self.client_secret);
-        // `stale-read=yes` repeats a run of `compare`, so it does not count as the scenario's choice.
-        Arc::make_mut(&mut plan.document).checks.stale_read.enabled &=
-            self.document.checks.stale_read.enabled;
         plan.with_programs_of(self)
     }
 

@@ -93,6 +93,8 @@ pub struct Plan {
     pub sentinel: Option<SentinelPlan>,
     /// The addresses to which restarts move Sentinels.
     pub(super) sentinel_addresses: Vec<(Addr, SentinelId)>,
+    /// The lines of the stated rule. Empty without one.
+    pub rule_lines: Vec<super::RuleLine>,
     /// The steps of every run, in the file's order.
     pub timeline: Vec<TimelineStep>,
     /// The indices that [`Plan::with_steps`] has removed from the timeline, in that order.

@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use rebound_engine::Duration;
 use rebound_server::text::{no_such, quoted};
 use rebound_server::valkey::{
-    Behaviour, ErrorKind, HandOverRule, RuleAccess, RuleAction, RuleCase, RuleMoment, RuleResponse,
-    RuleSelector,
+    Behaviour, ErrorKind, HandOverRule, RuleAccess, RuleAction, RuleCase, RuleClients, RuleMoment,
+    RuleResponse, RuleSelector,
 };
 use serde_json::Value;
 
 use super::error::FieldError;
 use super::format::ScenarioFile;
-use super::plan::Plan;
+use super::plan::{ClientGroup, Plan};
+use crate::results::RuleLineCoverage;
 
 /// The value of `rule` that leaves every case to the version.
 const NO_RULE: &str = "none";
@@ -46,26 +47,85 @@ impl Plan {
         }
     }
 
-    /// Returns the keys and values of `--set` that remove the stated rule, and keep the checks.
-    pub fn rule_removal(&self) -> Vec<(&'static str, &'static str)> {
-        let mut settings = vec![("rule", NO_RULE)];
-        if self.checks.stale_read.enabled {
-            settings.push(("stale-read", "yes"));
+    /// Describes a line that has applied to `requests`, of which `past_limit` reached its `then`.
+    pub fn rule_line_coverage(
+        &self,
+        line: &RuleLine,
+        version: &Behaviour,
+        [requests, past_limit]: [u64; 2],
+    ) -> RuleLineCoverage {
+        RuleLineCoverage {
+            case: line.selector.to_string(),
+            action: line.response.to_string(),
+            requests,
+            then: line.response.hold_limit.map(|_| past_limit),
+            is_idle: self.is_rule_line_idle(line, version),
         }
-        settings
     }
 
-    /// Returns whether the stated rule lets a replica answer reads.
-    pub(super) fn rule_serves_reads(&self) -> bool {
-        let mut cases = self.stated_rule().into_iter().flat_map(HandOverRule::cases);
-        cases.any(|(case, response)| {
-            case.access == RuleAccess::Reads && response.action == RuleAction::Serve
-        })
+    /// Returns whether no run needs to test a line of the stated rule: no modelled client can send
+    /// such a command, and `version` would treat it alike. The printed rule of a version has such lines.
+    fn is_rule_line_idle(&self, line: &RuleLine, version: &Behaviour) -> bool {
+        let own = version.hand_over_rule();
+        let is_idle = |case: &RuleCase| {
+            own.response(*case) == Some(line.response) && !self.may_have_case(*case, version)
+        };
+        !line.cases.is_empty() && line.cases.iter().all(is_idle)
+    }
+
+    fn may_have_case(&self, case: RuleCase, version: &Behaviour) -> bool {
+        let may_send = |group: &ClientGroup| {
+            let is_capable = version.capa && group.policy.capa;
+            let has_access = match case.access {
+                RuleAccess::Reads => group.workload.mix.reads_values(),
+                RuleAccess::Writes => group.workload.most_writes() > 0,
+            };
+            has_access && is_capable == (case.clients == RuleClients::Capable)
+        };
+        self.has_external_clients() || self.groups.iter().any(may_send)
+    }
+}
+
+/// A line of a rule, as its author has written it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RuleLine {
+    pub selector: RuleSelector,
+    pub response: RuleResponse,
+    /// The selected cases to which no more specific line gives another response.
+    pub cases: Vec<RuleCase>,
+}
+
+/// A rule, with the lines that state it.
+#[derive(Clone)]
+pub(super) struct StatedRule {
+    pub table: HandOverRule,
+    pub lines: Vec<RuleLine>,
+}
+
+impl StatedRule {
+    fn new(table: HandOverRule, statements: Vec<(RuleSelector, RuleResponse)>) -> StatedRule {
+        let lines = statements.into_iter().map(|(selector, response)| {
+            let is_decided = |case: &RuleCase| table.response(*case) == Some(response);
+            RuleLine {
+                selector,
+                response,
+                cases: selector.cases().filter(is_decided).collect(),
+            }
+        });
+        StatedRule {
+            table,
+            lines: lines.collect(),
+        }
+    }
+
+    fn of_version(version: &Behaviour) -> StatedRule {
+        let table = version.hand_over_rule();
+        StatedRule::new(table, table.statements())
     }
 }
 
 /// Checks all rules of a scenario, and returns the one that `rule` selects.
-pub(super) fn resolve(scenario: &ScenarioFile) -> Result<Option<HandOverRule>, FieldError> {
+pub(super) fn resolve(scenario: &ScenarioFile) -> Result<Option<StatedRule>, FieldError> {
     let mut named = BTreeMap::new();
     for (name, written) in &scenario.rules {
         let path = format!("rules.{name}");
@@ -96,9 +156,9 @@ pub(super) fn resolve(scenario: &ScenarioFile) -> Result<Option<HandOverRule>, F
 }
 
 /// Returns one of the scenario's rules, or else that of a version.
-fn look_up(name: &str, named: &BTreeMap<&str, HandOverRule>) -> Result<HandOverRule, FieldError> {
-    let of_version = || Behaviour::named(name).map(Behaviour::hand_over_rule);
-    named.get(name).copied().or_else(of_version).ok_or_else(|| {
+fn look_up(name: &str, named: &BTreeMap<&str, StatedRule>) -> Result<StatedRule, FieldError> {
+    let of_version = || Behaviour::named(name).map(StatedRule::of_version);
+    named.get(name).cloned().or_else(of_version).ok_or_else(|| {
         let names: Vec<&str> = named.keys().copied().chain([NO_RULE, "merged"]).collect();
         let problem = no_such("rule", "rules", name, &names);
         let message = format!("{problem}: add it to \"rules\", or state it, as in {EXAMPLE}");
@@ -107,7 +167,7 @@ fn look_up(name: &str, named: &BTreeMap<&str, HandOverRule>) -> Result<HandOverR
 }
 
 /// Parses a mapping from cases to actions, or the same on one line with semicolons.
-fn parse(path: &str, written: &Value) -> Result<HandOverRule, FieldError> {
+fn parse(path: &str, written: &Value) -> Result<StatedRule, FieldError> {
     let mut lines = Vec::new();
     if let Value::Object(fields) = written {
         for (case, action) in fields {
@@ -131,7 +191,8 @@ fn parse(path: &str, written: &Value) -> Result<HandOverRule, FieldError> {
         let message = format!("expected a mapping from cases to actions, such as {EXAMPLE}");
         return Err(FieldError::new(path, message));
     }
-    combine(&lines).map_err(|why| FieldError::new(path, why))
+    let table = combine(&lines).map_err(|why| FieldError::new(path, why))?;
+    Ok(StatedRule::new(table, lines))
 }
 
 /// Gives each case the response of the most specific line that selects it.
@@ -153,7 +214,7 @@ fn combine(lines: &[(RuleSelector, RuleResponse)]) -> Result<HandOverRule, Strin
                 access: Some(case.access),
                 clients: Some(case.clients),
             };
-            let [rival, best, exact] = [*rival, best.0, exact].map(|of| of.words().join(" "));
+            let (rival, best) = (*rival, best.0);
             let problem = if rival == best {
                 format!("\"{best}\" is stated twice")
             } else {

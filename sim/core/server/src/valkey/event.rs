@@ -2,7 +2,7 @@
 
 use crate::valkey::{
     Addr, CommandKind, ErrorKind, FailoverState, Gate, LinkState, MessageId, MigrationStep, NodeId,
-    ReplId, ReplicationStatus, Reply, Role, SlotRange, WriteId,
+    ReplId, ReplicationStatus, Reply, Role, RuleUse, SlotRange, WriteId,
 };
 use rebound_engine::{Duration, hashed};
 use rebound_net::HostId;
@@ -501,8 +501,8 @@ pub enum ServerEvent {
         verdict: GateVerdict,
         /// The node's role, failover state and link state at that time.
         belief: ReplicationStatus,
-        /// True if the scenario's stated rule has a case for the command.
-        is_ruled: bool,
+        /// The use of the scenario's stated rule, if that has a case for the command.
+        rule_use: Option<RuleUse>,
     },
     /// Postponed commands are released to run again.
     Released {
@@ -576,7 +576,7 @@ pub enum ServerEvent {
 }
 
 hashed!(enum ServerEvent {
-    Gate { peer, command, belief, verdict, number; not is_ruled = false },
+    Gate { peer, command, belief, verdict, number; not rule_use = None },
     Released { commands; not peer = None },
     Role { role, link, replid, offset, primary; not claim = None },
     Failover { state, how, target },

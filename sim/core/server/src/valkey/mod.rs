@@ -84,6 +84,6 @@ pub use version::{
 };
 pub use version::{
     HandOverRule, RuleAccess, RuleAction, RuleCase, RuleClients, RuleMoment, RuleResponse,
-    RuleSelector,
+    RuleSelector, RuleUse,
 };
 pub use version::{is_newer_than_model, nearest_version};

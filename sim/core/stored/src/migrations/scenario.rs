@@ -19,8 +19,8 @@ const RENAMED: [(&str, &str); 7] = [
 const PPM_SUFFIX: &str = "_ppm";
 const PPM_PER_PERCENT: f64 = 10_000.0;
 
-/// A line for each built-in scenario whose fields were renamed: the hash of its text since then, the
-/// hash before, and its name.
+/// A line for each built-in scenario whose text has changed, but not its runs: the hash of its text,
+/// the hash under which stored files know it, and its name.
 const CONVERTED_TEXTS: &str = include_str!("scenario_hashes.txt");
 
 /// A field that a document had under its former name.
@@ -91,7 +91,7 @@ pub fn hashed_text(document: &Value) -> String {
 }
 
 /// Returns the hash under which stored files know the text with this `hash`. The two differ only for
-/// a built-in scenario whose fields were renamed.
+/// a built-in scenario whose text has changed, but not its runs.
 pub fn stored_hash(hash: u128) -> u128 {
     let prefix = format!("{hash:032x} ");
     let former = CONVERTED_TEXTS.lines().find_map(|line| {

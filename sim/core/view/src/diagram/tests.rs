@@ -28,6 +28,7 @@ fn conn(index: u32) -> ConnId {
 
 fn report() -> RunReport {
     RunReport {
+        coverage: None,
         schema: RunReport::SCHEMA.to_owned(),
         scenario: "drawn".to_owned(),
         scenario_hash: String::new(),
@@ -167,6 +168,7 @@ impl Fixture {
         self.record(Event::Client(
             CLIENT,
             ClientEvent::Hop {
+                is_followed: true,
                 command,
                 kind: CommandKind::Set,
                 from: NodeId(from.0 as u16),

@@ -200,7 +200,7 @@ fn gate(node: u16, command: u32, verdict: GateVerdict) -> Event {
             command: CommandKind::Get,
             verdict,
             belief: ReplicationStatus::default(),
-            is_ruled: false,
+            rule_use: None,
         },
     )
 }
@@ -231,6 +231,7 @@ fn hop(command: u32) -> Event {
     Event::Client(
         ClientId(0),
         ClientEvent::Hop {
+            is_followed: true,
             command,
             kind: CommandKind::Get,
             from: NodeId(0),

@@ -98,11 +98,17 @@ impl Describe for ClientEvent {
                 via,
                 hops,
                 bounce,
+                is_followed,
                 ..
             } => {
                 let from = names.quoted_node(from);
                 let to = &*names.listener(to);
-                append!(text, "follows ");
+                let verb = if is_followed {
+                    "follows "
+                } else {
+                    "does not follow "
+                };
+                append!(text, verb);
                 if via.slot().is_some() {
                     append!(text, via, ", ");
                 }

@@ -89,7 +89,7 @@ fn gate(
             command,
             verdict,
             belief: status,
-            is_ruled: false,
+            rule_use: None,
         },
     )
 }
@@ -150,6 +150,7 @@ fn hop(hops: u32) -> Event {
     Event::Client(
         APP,
         ClientEvent::Hop {
+            is_followed: true,
             command: 0,
             kind: CommandKind::Set,
             from,
@@ -399,7 +400,7 @@ fn acknowledgements_and_repetitions_are_left_out() {
                 command,
                 verdict: GateVerdict::Passed,
                 belief: ReplicationStatus::default(),
-                is_ruled: false,
+                rule_use: None,
             },
         )
     };
@@ -450,7 +451,7 @@ fn operator_commands_are_shown_with_their_replies() {
                 command,
                 verdict,
                 belief: ReplicationStatus::default(),
-                is_ruled: false,
+                rule_use: None,
             },
         )
     };

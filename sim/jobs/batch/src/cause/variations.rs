@@ -73,11 +73,9 @@ impl RootCauseRerunner<'_> {
         let Some(rule) = self.case.plan.stated_rule() else {
             return Ok(None);
         };
-        let removal = self.case.plan.rule_removal().into_iter();
-        let overrides = removal.map(|(key, value)| format!("{key}={value}").parse());
-        let overrides: Vec<_> = overrides.collect::<Result<_, _>>().map_err(Error::Input)?;
+        let removal = "rule=none".parse().map_err(Error::Input)?;
 
-        let run = Counterfactual::with(self.case, &overrides)?;
+        let run = Counterfactual::with(self.case, &[removal])?;
         let fate = run.fate(&self.wanted, &self.gaps)?;
         let fate = fate.filter(|fate| fate.is_judged && fate.recurrence != Recurrence::Same);
         Ok(fate.map(|fate| NeededEvent {

@@ -27,6 +27,8 @@ pub struct KeptSeedChange {
     pub has_remarks: bool,
     /// True if further runs confirm more harm, or another cause or owner.
     pub has_regressed: bool,
+    /// True if the scenario no longer tests a part that the entry has recorded.
+    pub has_lost_coverage: bool,
     /// True if the seed was kept under another model version, which may explain the change.
     pub is_of_other_model: bool,
     /// True if real servers or programs take part in the run.
@@ -69,7 +71,8 @@ impl KeptSeedChange {
             }
             // A failed step or a check that is off also removes a finding, and fixes nothing.
             // A seed that does not fail has lost its finding only to another seed.
-            if !change.has_drifted && runs.iter().all(|run| rules_out(check, &task.plan, run)) {
+            let is_ruled_out = runs.iter().all(|run| rules_out(check, &task.plan, run));
+            if outcome == CheckOutcome::Failed && is_ruled_out {
                 change.gone.push(check.name().to_owned());
             } else {
                 change.unconfirmed.push(check.name().to_owned());
@@ -104,6 +107,11 @@ impl KeptSeedChange {
         self.has_remarks = !comparison.remarks.is_empty();
         self.has_regressed = comparison.has_regressed;
         self.harm = comparison.harm;
+
+        self.has_lost_coverage = !comparison.untested.is_empty();
+        if self.has_lost_coverage {
+            self.unconfirmed.append(&mut self.gone);
+        }
         self
     }
 

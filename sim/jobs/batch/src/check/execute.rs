@@ -3,11 +3,13 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::check::expectation::{ExpectationTally, RULE_WITHOUT_REQUEST};
+use crate::check::expectation::{ExpectationTally, untested_parts};
 use derive_more::Display;
+use itertools::Itertools;
 use rebound_engine::Schedule;
 use rebound_sim::results::{
-    Cause, CheckOutcome, MODEL, Owner, RunReport, ScenarioTestKind, ScenarioTestResult, Verdict,
+    Cause, CheckOutcome, MODEL, Owner, RunCoverage, RunReport, ScenarioTestKind,
+    ScenarioTestResult, SweepIdentity, SweepReport, SweepTally, Verdict,
 };
 use rebound_sim::scenario::{Expectation, replay_command, shell_path};
 use rebound_sim::world::ScenarioRunner;
@@ -32,7 +34,9 @@ pub struct RegressionTaskResult {
     pub seed: Option<u64>,
     /// The report of the run, for a regression entry.
     pub run: Option<RunReport>,
-    /// True if the runs have tested nothing because the stated rule applied to no request.
+    /// The report of the runs, for an expectation.
+    pub sample: Option<Box<SweepReport>>,
+    /// True if the runs have left the stated rule, or a part of it, untested.
     pub has_untested_rule: bool,
 }
 
@@ -52,7 +56,9 @@ impl RegressionTaskResult {
 /// An expectation can also be unjudged for lack of seeds.
 pub(super) fn is_untested(item: &ScenarioTestResult, has_untested_rule: bool) -> bool {
     item.outcome == CheckOutcome::NotJudged
-        && (item.kind == ScenarioTestKind::Regression || has_untested_rule)
+        && (item.kind == ScenarioTestKind::Regression
+            || has_untested_rule
+            || !item.untested.is_empty())
 }
 
 /// The reason why a run would have the same result with any bug. It is displayed as a clause.
@@ -60,7 +66,7 @@ pub(super) fn is_untested(item: &ScenarioTestResult, has_untested_rule: bool) ->
 enum UntestedReason {
     #[display("the step \"{action}\" did not take effect")]
     FailedStep { action: String },
-    #[display("{RULE_WITHOUT_REQUEST}")]
+    #[display("the stated rule applied to no request")]
     RuleWithoutRequest,
     #[display("{why}")]
     Finding { why: String },
@@ -83,6 +89,7 @@ impl JudgedTask {
                 item,
                 seed,
                 run: None,
+                sample: None,
                 has_untested_rule: false,
             },
             kept: None,
@@ -124,6 +131,9 @@ impl RegressionTask {
             found,
             note: Some(entry.note.clone()).filter(|note| !note.is_empty()),
             replay,
+            coverage: None,
+            untested: Vec::new(),
+            caveats: Vec::new(),
         }
     }
 
@@ -226,11 +236,14 @@ impl RegressionTask {
             is_by_schedule: false,
             failed_schedule: None,
         };
-        let (Some(schedule), CheckOutcome::Failed) = (&entry.schedule, judge(&deciding.run)) else {
+        if judge(&deciding.run) != CheckOutcome::Failed {
+            return Ok(deciding);
+        }
+        let Some(schedule) = entry.schedule_for(&self.plan) else {
             return Ok(deciding);
         };
 
-        let scheduled = self.run_twice(seed, Some(schedule))?;
+        let scheduled = self.run_twice(seed, Some(&schedule))?;
         let has_seed_regressed =
             || baseline.is_some_and(|baseline| baseline.compare_seed(&deciding.run).has_regressed);
         match judge(&scheduled) {
@@ -271,15 +284,27 @@ impl RegressionTask {
         } else {
             None
         };
-        let mut outcome = entry.judge(&self.plan, run);
-        let mut comparison = BaselineComparison::default();
-        if untested.is_some() {
-            if outcome != CheckOutcome::Failed {
-                outcome = CheckOutcome::NotJudged;
+        let lost = match &run.coverage {
+            Some(coverage) if untested.is_none() && entry.architecture_mismatch().is_none() => {
+                self.lost_coverage(entry, seed, coverage)
             }
-        } else if let Some(baseline) = &baseline {
-            (outcome, comparison) = judge_by_baseline(baseline, &deciding, outcome, fail_on);
-        }
+            Some(_) | None => Vec::new(),
+        };
+
+        let outcome = entry.judge(&self.plan, run);
+        let (outcome, comparison) = match &baseline {
+            _ if !lost.is_empty() => (
+                CheckOutcome::Failed,
+                BaselineComparison::of_lost_coverage(lost),
+            ),
+            _ if untested.is_some() && outcome != CheckOutcome::Failed => {
+                (CheckOutcome::NotJudged, BaselineComparison::default())
+            }
+            Some(baseline) if untested.is_none() => {
+                judge_by_baseline(baseline, &deciding, outcome, fail_on)
+            }
+            Some(_) | None => (outcome, BaselineComparison::default()),
+        };
 
         let kept = entry.kept_with_harm(&self.plan, &deciding.run);
         let mut found = kept.describe();
@@ -294,9 +319,12 @@ impl RegressionTask {
         }
 
         let mut item = self.entry_item(entry, outcome, found, replay);
-        // Harm that has grown without any finding has no owner that `--fail-on` could excuse.
+        item.coverage.clone_from(&run.coverage);
+        item.untested.clone_from(&comparison.untested);
+
+        // Lost coverage, and harm that has grown without a finding, have no owner to excuse.
         let is_unowned_growth = comparison.has_regressed && run.findings.is_empty();
-        if is_excused(run, fail_on) && !is_unowned_growth {
+        if is_excused(run, fail_on) && !is_unowned_growth && item.untested.is_empty() {
             excuse(&mut item);
         }
         let has_remarks = !comparison.remarks.is_empty();
@@ -316,6 +344,7 @@ impl RegressionTask {
             // The seed without the schedule would replay a different run.
             seed: (!deciding.is_by_schedule).then_some(seed),
             run: Some(deciding.run),
+            sample: None,
             has_untested_rule: untested == Some(UntestedReason::RuleWithoutRequest),
         };
         let mut judged = JudgedTask {
@@ -345,22 +374,27 @@ impl RegressionTask {
         stop: &StopFlag,
     ) -> Result<JudgedTask, Error> {
         let mut tally = ExpectationTally::new(expectation);
+        let mut sample = SweepTally::default();
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.version);
         let mut unexcused_seed = None;
         let mut finished = 0;
         for seed in (0..seeds).take_while(|seed| *seed == 0 || !stop.is_set()) {
             let run = try_run(&self.plan, self.version, &mut runner, seed)?;
             tally.add(seed, &run);
+            sample.add(seed, &run);
+            sample.add_groups(runner.groups());
             finished += 1;
             if !is_excused(&run, fail_on) {
                 unexcused_seed.get_or_insert(seed);
             }
         }
 
-        let outcome = if finished < seeds {
-            tally.outcome_so_far()
-        } else {
-            tally.outcome()
+        let sample = sample.report(SweepIdentity::of(&self.plan, self.version, 0..finished));
+        let untested = untested_parts(&self.plan, expectation, &sample);
+        let outcome = match tally.outcome() {
+            _ if finished < seeds => tally.outcome_so_far(),
+            CheckOutcome::Passed if !untested.is_empty() => CheckOutcome::NotJudged,
+            outcome => outcome,
         };
         // With `fail_on`, the seed to replay is the first that it does not excuse.
         let violating_seed = if outcome == CheckOutcome::Failed {
@@ -376,16 +410,24 @@ impl RegressionTask {
             seeds: format!("0..{finished}"),
             outcome,
             expected: tally.expected(),
-            found: tally.found(),
+            found: [tally.found()].iter().chain(&untested).join(". "),
             note: self.server_expectation().map(|entry| entry.reason.clone()),
             replay: self.replay(outcome, violating_seed.unwrap_or(0)),
+            coverage: sample.coverage.clone(),
+            untested,
+            caveats: Vec::new(),
         };
         if unexcused_seed.is_none() {
             excuse(&mut item);
+            if item.outcome == CheckOutcome::Passed && !item.untested.is_empty() {
+                item.outcome = CheckOutcome::NotJudged;
+            }
         }
 
         let mut judged = JudgedTask::without_run(item, violating_seed);
-        judged.result.has_untested_rule = tally.has_untested_rule();
+        let coverage = sample.coverage.as_ref();
+        judged.result.has_untested_rule = coverage.is_some_and(RunCoverage::has_untested_rule);
+        judged.result.sample = Some(Box::new(sample));
         Ok(judged)
     }
 
@@ -419,6 +461,13 @@ fn judge_by_baseline(
         && let Some(remarks) = baseline.excuse_checks(run)
     {
         comparison.remarks.extend(remarks);
+
+        // A seed that was kept for a finding guards nothing once it is clean.
+        if run.verdict == Verdict::Clean {
+            let advice = "This seed no longer tests that, so keep the other one.";
+            comparison.remarks.push(advice.to_owned());
+            return (CheckOutcome::NotJudged, comparison);
+        }
         return (CheckOutcome::Drifted, comparison);
     }
     (outcome, comparison)

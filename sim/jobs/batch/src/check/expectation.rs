@@ -2,11 +2,8 @@
 
 use super::RegressionCheckOptions;
 use itertools::Itertools;
-use rebound_sim::results::{Cause, CheckId, CheckOutcome, RunReport, Verdict};
-use rebound_sim::scenario::{Expectation, ExpectedVerdict};
-
-/// The words with which a result says that its runs have not tested the stated rule.
-pub(super) const RULE_WITHOUT_REQUEST: &str = "the stated rule applied to no request";
+use rebound_sim::results::{Cause, CheckId, CheckOutcome, RunReport, SweepReport, Verdict};
+use rebound_sim::scenario::{Expectation, ExpectedVerdict, Plan};
 
 /// Relaxes an expectation to what `seeds` seeds can decide. A sample smaller than the least default of
 /// `check` may miss a share of flagged runs, or the run with a long chain, by chance.
@@ -18,6 +15,46 @@ pub fn relax_for_sample_size(mut expectation: Expectation, seeds: u64) -> Expect
         }
     }
     expectation
+}
+
+/// Returns a sentence for each part that an expectation needs, and that its `sample` has not tested.
+pub(super) fn untested_parts(
+    plan: &Plan,
+    expectation: &Expectation,
+    sample: &SweepReport,
+) -> Vec<String> {
+    let Some(coverage) = &sample.coverage else {
+        return Vec::new();
+    };
+
+    let mut parts = Vec::new();
+    if coverage.has_untested_rule() {
+        parts.extend(coverage.describe_untested_rule());
+    }
+
+    for check in expectation.never.iter().filter(|it| !plan.has_check(**it)) {
+        parts.push(format!(
+            "`never` has {}, but that check is off.",
+            check.name()
+        ));
+    }
+
+    // A limit of zero is about any redirect, which needs no failover.
+    let limits_chains = expectation.max_chain.is_some_and(|limit| limit > 0);
+    let rules_out_bounces = expectation.never.contains(&CheckId::Bounce) || limits_chains;
+    let could_bounce = coverage.could_bounce() || sample.bounces.total > 0;
+    // A single run may miss a short window.
+    if rules_out_bounces && !could_bounce && coverage.runs > 1 {
+        let window = if coverage.hand_overs > 0 {
+            "the hand-over"
+        } else {
+            "a failover"
+        };
+        parts.push(format!(
+            "Bounces were not tested: no request that can be redirected met {window}."
+        ));
+    }
+    parts
 }
 
 /// The runs so far, summarised for one expectation.
@@ -121,11 +158,6 @@ impl<'a> ExpectationTally<'a> {
         }
     }
 
-    /// Returns whether the stated rule has applied to no request of any run so far.
-    pub(super) fn has_untested_rule(&self) -> bool {
-        self.is_untested
-    }
-
     /// Returns whether the runs so far meet the expectation.
     pub fn passed(&self) -> bool {
         self.problems.is_empty() && self.verdict_holds() && self.has_expected_chain_length()
@@ -227,9 +259,6 @@ impl<'a> ExpectationTally<'a> {
         if self.inconclusive > 0 {
             text.push_str(&format!(", {} inconclusive", self.inconclusive));
         }
-        if self.is_untested {
-            text.push_str(&format!(", but {RULE_WITHOUT_REQUEST}"));
-        }
         if let Some(step) = &self.failed_step {
             text.push_str(&format!(" ({step})"));
         }
@@ -313,6 +342,7 @@ mod tests {
             stated_rule: None,
             former_defaults: Default::default(),
             hand_overs: None,
+            coverage: None,
             harm: None,
         }
     }

@@ -5,7 +5,7 @@ use std::path::{Component, Path, PathBuf};
 
 use rebound_engine::Schedule;
 use rebound_sim::results::{
-    CheckId, CheckOutcome, FindingIdentity, MODEL, RunHarm, RunReport, Verdict,
+    CheckId, CheckOutcome, FindingIdentity, MODEL, RunCoverage, RunHarm, RunReport, Verdict,
 };
 use rebound_sim::scenario::{
     Plan, SCENARIO_EXTENSIONS, ScenarioOverride, quoted, shell_word, version_named,
@@ -90,6 +90,13 @@ pub struct RegressionEntry {
     /// compares neither `harm` nor `identities`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub further_runs: Option<FurtherRuns>,
+    /// The parts of the scenario that the run exercised. Missing if the entry has `test_harm`, or an
+    /// earlier release wrote it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<RunCoverage>,
+    /// The number of runs that had each part, among the kept seed and the further ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub covering_runs: Option<RunCoverage>,
     /// The expected amount of the symptom for which an audit saved the scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub symptom: Option<PinnedSymptom>,
@@ -115,6 +122,9 @@ pub struct RegressionEntry {
     /// The file in `schedules/` that holds a long schedule in place of `schedule`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule_file: Option<String>,
+    /// The nodes' names in the schedule, by which `check` follows a node that is renamed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub nodes: Vec<String>,
 }
 
 impl RegressionFile {
@@ -255,6 +265,8 @@ impl RegressionEntry {
             identities: BTreeSet::new(),
             harm: None,
             further_runs: None,
+            coverage: None,
+            covering_runs: None,
             symptom: symptom.map(|name| PinnedSymptom::measure(name, plan, run)),
             test: None,
             test_harm: None,
@@ -264,6 +276,7 @@ impl RegressionEntry {
             model: None,
             schedule: None,
             schedule_file: None,
+            nodes: Vec::new(),
         };
         entry.kept(plan, run)
     }
@@ -551,12 +564,19 @@ impl RegressionEntry {
         self.trace_hash == run.trace_hash
     }
 
-    /// Like [`kept`](Self::kept), with the harm and the findings of `run`. The entry has no
-    /// further runs yet.
+    /// Like [`kept`](Self::kept), with the harm, the findings and the coverage of `run`. The entry
+    /// has no further runs yet.
     pub(super) fn kept_with_harm(&self, plan: &Plan, run: &RunReport) -> RegressionEntry {
         let mut entry = self.kept(plan, run);
         entry.identities = identities_of(run);
         entry.further_runs = None;
+        entry.covering_runs = None;
+        entry.coverage.clone_from(&run.coverage);
+
+        // The schedule must have the names of the new coverage.
+        entry.schedule = self.schedule_for(plan);
+        entry.nodes.clear();
+
         entry.harm.clone_from(&run.harm);
         // The file has no groups, and an entry that is kept again must equal the stored one.
         if let Some(harm) = &mut entry.harm {

@@ -70,6 +70,7 @@ pub(super) fn update_entries(
             item.outcome = CheckOutcome::Passed;
             item.expected.clone_from(&item.found);
             item.replay = None;
+            item.untested.clear();
         }
     }
     Ok(kept)
@@ -88,10 +89,20 @@ fn complete_entry(
     // A schedule takes hundreds of runs to reduce, and its choices fit only one build.
     if !entry.has_real_software() {
         entry.schedule = find_schedule(&entry, item, seed, run)?;
+        if entry
+            .schedule
+            .as_ref()
+            .is_some_and(|it| !it.choices.is_empty())
+        {
+            let nodes = item.plan.nodes.iter();
+            entry.nodes = nodes.map(|node| node.name.clone()).collect();
+        }
     }
     // An entry from the other architecture stays as it is.
     if entry.harm.is_some() && entry.architecture_mismatch().is_none() {
-        entry.further_runs = Some(item.measure_further_runs(seed, &entry, run.effective_events()));
+        let further = item.measure_further_runs(seed, &entry, run.effective_events());
+        entry.covering_runs = Some(item.count_covering_runs(seed, further.seeds));
+        entry.further_runs = Some(further);
     }
     Ok(entry)
 }

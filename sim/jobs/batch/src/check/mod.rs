@@ -11,6 +11,7 @@ mod kept_tests;
 mod location;
 mod new_seeds;
 mod pinned;
+mod renames;
 mod report;
 mod retest;
 mod samples;

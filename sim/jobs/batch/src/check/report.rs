@@ -26,7 +26,7 @@ pub struct CheckReport {
     /// The indices of the `items` that pass because their findings were recorded. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub still_flagged: Vec<usize>,
-    /// The indices of the `items` whose stated rule applied to no request. Missing if there are none.
+    /// The indices of the `items` that left a part of their stated rule untested. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub untested_rules: Vec<usize>,
     /// The files of which nothing was checked. Missing if there are none.

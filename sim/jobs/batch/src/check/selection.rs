@@ -17,7 +17,7 @@ use super::tasks::{
     is_unrelated_file,
 };
 use crate::error::Error;
-use crate::files;
+use crate::{files, saved_seed};
 
 /// A scenario whose expectations were not checked, or a regression file with seeds that were not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -27,9 +27,13 @@ pub struct SkippedFile {
     pub file: String,
     /// Why it was skipped.
     pub reason: String,
-    /// True if kept seeds were skipped, so that the check cannot pass.
+    /// True if kept seeds were skipped.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_seeds: bool,
+    /// True if the check can pass all the same: the file is no scenario, it was saved for a seed that
+    /// nobody has kept, or its expectation says `skip`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_excused: bool,
 }
 
 /// The work that applies to the software under test. Its plans have the overrides and the programs.
@@ -74,6 +78,13 @@ impl TaskSelection {
                 }
                 Err(reason) => selection.skip(&plan.path, reason),
             }
+
+            let own = subject
+                .servers
+                .and_then(|it| expectation_of(expectations, it));
+            if own.is_some_and(|(_, expectation)| expectation.skip) {
+                selection.excuse(&plan.path);
+            }
         }
         Ok(selection)
     }
@@ -86,7 +97,14 @@ impl TaskSelection {
                 file: file.to_owned(),
                 reason,
                 has_seeds: false,
+                is_excused: false,
             });
+        }
+    }
+
+    fn excuse(&mut self, file: &str) {
+        for skipped in &mut self.skipped {
+            skipped.is_excused |= skipped.file == file && !skipped.has_seeds;
         }
     }
 
@@ -161,6 +179,9 @@ impl TaskSelection {
             if !is_reported {
                 let reason = r#"no expectation, and no kept seed that applies; add "expect": [{"verdict": "clean"}]"#;
                 self.skip(&plan.path, reason.to_owned());
+                if saved_seed::read(plan).is_some() {
+                    self.excuse(&plan.path);
+                }
             }
         }
     }
@@ -169,7 +190,9 @@ impl TaskSelection {
     pub(crate) fn skip_unrelated_files(&mut self, folder: &Path) -> Result<(), Error> {
         for path in files::list(folder, &SCENARIO_EXTENSIONS)? {
             if is_unrelated_file(&path) {
-                self.skip(&path.to_string_lossy(), "not a scenario".to_owned());
+                let file = path.to_string_lossy();
+                self.skip(&file, "not a scenario".to_owned());
+                self.excuse(&file);
             }
         }
         Ok(())

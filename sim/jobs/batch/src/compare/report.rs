@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use rebound_pool::sinks::metrics::RedirectPostponeTimeSeries;
+use rebound_sim::results::RunCoverage;
 use rebound_sim::scenario::FormerDefaults;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -127,6 +128,10 @@ pub struct VersionResults {
     pub not_compared: Option<String>,
     /// Runs by verdict.
     pub verdicts: VerdictCounts,
+    /// The parts of the scenario that the runs exercised. Missing if an earlier release ran some of
+    /// the seeds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<RunCoverage>,
     /// The number of runs in which each timeline step took effect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<StepSweepSummary>,

@@ -169,7 +169,6 @@ fn run_scenarios(
         let worlds_per_thread = if keeps_worlds { versions } else { 1 };
         let threads = options.threads.min(worlds / worlds_per_thread.max(1));
 
-        let plan = &plan.with_stale_read_check();
         let no_worlds = || options.versions.iter().map(|_| None).collect();
         let run_seed = |worlds: &mut Vec<Option<ScenarioRunner>>, seed: u64| {
             let mut runs = Vec::new();

@@ -299,7 +299,6 @@ impl ScenarioChangeSearch<'_> {
         let first_seed = self.harms.first().map_or(0, |harm| harm.seed);
         let executor = RerunExecutor {
             schedule: None,
-            flags_stale_reads: true,
             interruption: self.interruption,
         };
         let case = PlannedRun::new(Arc::clone(plan), self.baseline.version, first_seed);

@@ -13,8 +13,8 @@ use super::report::{DistributionSummary, MeanDifference, ScenarioComparison, Ver
 use crate::checkpoint::CheckpointScenarioRef;
 use crate::own_versions::OwnVersions;
 use rebound_sim::results::{
-    ClientGroupTally, ReadOrWrite, RunReport, StepSweepSummary, TruncatedSeedList, Verdict,
-    VerdictCounts,
+    ClientGroupTally, ReadOrWrite, RunCoverage, RunReport, StepSweepSummary, TruncatedSeedList,
+    Verdict, VerdictCounts,
 };
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -29,9 +29,11 @@ struct VersionTally {
     read_outages: BTreeMap<u64, u64>,
     write_outages: BTreeMap<u64, u64>,
     verdicts: VerdictCounts,
-    /// The runs that left the stated rule untested.
+    /// The runs in which the stated rule applied to no request.
     #[serde(default)]
     untested_runs: u64,
+    #[serde(default)]
+    coverage: RunCoverage,
     /// Empty in format version 1, as is `groups`.
     #[serde(default)]
     found: FindingsTally,
@@ -69,6 +71,7 @@ impl VersionTally {
 
         self.verdicts.add(&later.verdicts);
         self.untested_runs += later.untested_runs;
+        self.coverage.add(&later.coverage);
         self.found.append(&later.found);
         ClientGroupTally::merge_all(&mut self.groups, &later.groups);
         for (code, count) in later.errors {
@@ -132,6 +135,9 @@ impl ComparisonTallies {
                 *column.write_outages.entry(*outage).or_default() += 1;
             }
 
+            if let Some(coverage) = &report.coverage {
+                column.coverage.add(coverage);
+            }
             column.untested_runs += u64::from(report.has_untested_rule());
             match report.verdict_among_seeds() {
                 Verdict::Clean => column.verdicts.clean += 1,
@@ -226,10 +232,12 @@ impl ComparisonTallies {
             let mut errors = ClientGroupTally::errors_of(&column.groups);
             // Only a checkpoint of format version 1 has errors outside its groups.
             errors.extend(column.errors.clone());
+            let coverage = column.coverage.if_complete(column.verdicts.total());
             VersionResults {
                 version: version.name.to_owned(),
                 not_compared: plan.and_then(|plan| plan.not_compared(version)),
-                verdicts: column.verdicts.with_untested_runs(column.untested_runs),
+                verdicts: column.verdicts.of_sample(column.untested_runs, coverage),
+                coverage: coverage.cloned(),
                 steps: column.steps.clone(),
                 findings: column.found.report(),
                 figures: figures

@@ -181,14 +181,7 @@ impl FaultSearchReport {
         without_new: u64,
     ) -> FaultSearchReport {
         let plan = &options.plan;
-        let of = SweepIdentity {
-            scenario: &plan.name,
-            scenario_path: &plan.path,
-            scenario_hash: format!("{:032x}", plan.hash),
-            version: options.version.name,
-            not_compared: plan.not_compared(options.version),
-            seeds: options.seeds.0.clone(),
-        };
+        let of = SweepIdentity::of(plan, options.version, options.seeds.0.clone());
         let domain = CoverageReachabilityFacts::new(plan, options.version);
 
         // A seed alone does not repeat its run, so it cannot stand for a worst run.

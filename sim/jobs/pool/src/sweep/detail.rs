@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rebound_sim::check::count_bounces;
 use rebound_sim::client::ClientEvent;
-use rebound_sim::results::{LogScaleHistogram, RunBins, RunReport, SweepDetailTally};
+use rebound_sim::results::{CheckId, LogScaleHistogram, RunBins, RunReport, SweepDetailTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::world::ScenarioRunner;
@@ -46,7 +46,7 @@ impl SweepDetailSink {
         for metric in Metric::ALL {
             // A sweep does not count what it would not flag.
             let is_of_stale_reads = matches!(metric, Metric::StaleReads | Metric::StaleReadRuns);
-            if is_of_stale_reads && !self.plan.checks.stale_read.enabled {
+            if is_of_stale_reads && !self.plan.has_check(CheckId::StaleRead) {
                 continue;
             }
             let value = measures.value(metric);

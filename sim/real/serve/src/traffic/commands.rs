@@ -15,7 +15,7 @@ use rebound_sim::valkey::{CommandKind, ExternalRequestId};
 
 use super::clients::InferredClients;
 use super::history::SessionOperationHistory;
-use super::hops::{self, RedirectPath};
+use super::hops::{self, ReceivedRedirects, RedirectPath};
 use super::resends::{self, MAX_RESEND_DELAY, Resend};
 use super::{broadcasts, scripts, senders, unanswered};
 use crate::config::SessionConfig;
@@ -51,6 +51,8 @@ pub(crate) struct ClientCommands {
     pub(super) resends: BTreeMap<AttemptId, Resend>,
     /// The path of each command that was resent after a redirect, by its last attempt.
     pub(super) chains: BTreeMap<AttemptId, RedirectPath>,
+    /// The redirects that each command has received, by its last attempt.
+    redirect_counts: BTreeMap<AttemptId, ReceivedRedirects>,
     /// The time at which each [overtaken](super::overtaken) attempt stopped holding up its client.
     pub(super) overtaken: BTreeMap<AttemptId, Time>,
     /// The attempts whose callers never learned of a success.
@@ -97,9 +99,10 @@ impl ClientCommands {
         };
 
         all.number_commands();
-        let records;
-        (all.chains, records) = hops::find(&config.plan, &all);
-        all.add_records(records);
+        let redirects = hops::find(&config.plan, &all);
+        all.chains = redirects.paths;
+        all.redirect_counts = redirects.counts;
+        all.add_records(redirects.records);
         all.end_commands();
         all
     }
@@ -241,8 +244,12 @@ impl ClientCommands {
     }
 
     pub(crate) fn hop_count(&self, command: &ObservedCommand) -> u32 {
-        let path = self.chains.get(&command.last);
-        path.map_or(0, |path| path.hops.len() as u32)
+        self.redirects_of(command).hops
+    }
+
+    fn redirects_of(&self, command: &ObservedCommand) -> ReceivedRedirects {
+        let received = self.redirect_counts.get(&command.last);
+        received.copied().unwrap_or_default()
     }
 
     pub(super) fn path_of(&self, client: ClientId, number: u32) -> Option<&RedirectPath> {
@@ -330,11 +337,7 @@ impl ClientCommands {
         let operation = self.history.operation(command.last);
         let last = self.facts.attempt(command.last);
         let outcome = last.outcome.for_command().expect("the command has ended");
-        let hops = self.hop_count(command);
-        let bounces = self
-            .chains
-            .get(&command.last)
-            .map_or(0, |path| path.bounces);
+        let ReceivedRedirects { hops, bounces } = self.redirects_of(command);
 
         let event = ClientEvent::Ended {
             command: number,

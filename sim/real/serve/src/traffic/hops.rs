@@ -1,4 +1,5 @@
-//! The path of each redirected command. A hop leads to the node that received the resend.
+//! The path of each redirected command. A hop leads to the node that received the resend, or to the
+//! redirect's target if the command was not resent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,11 +13,10 @@ use rebound_sim::valkey::{NodeId, Redirect, RedirectKind};
 use super::commands::{ClientCommands, ObservedCommand};
 use crate::observer::{AttemptId, AttemptOutcome};
 
-/// The hops of one command.
+/// The resends of one command after redirects.
 #[derive(Debug, Default)]
 pub(super) struct RedirectPath {
     pub hops: Vec<ObservedHop>,
-    pub bounces: u32,
     /// True if the client did not go where a redirect led, or went there without `ASKING`.
     pub is_mishandled: bool,
 }
@@ -29,20 +29,43 @@ struct RedirectedResend {
     redirect: Redirect,
 }
 
-/// Returns the path of each command by its last attempt, and the trace record of each hop.
-pub(super) fn find(
-    plan: &Plan,
-    all: &ClientCommands,
-) -> (BTreeMap<AttemptId, RedirectPath>, Vec<(AttemptId, Record)>) {
-    let mut paths = BTreeMap::new();
-    let mut records = Vec::new();
-    for command in all.resent_commands() {
-        let path = trace_path(plan, all, command, &mut records);
+/// The redirects of all commands. A command is identified by its last attempt.
+#[derive(Default)]
+pub(super) struct FoundRedirects {
+    /// The commands that were resent after a redirect.
+    pub paths: BTreeMap<AttemptId, RedirectPath>,
+    pub counts: BTreeMap<AttemptId, ReceivedRedirects>,
+    /// The trace record of each hop, after the attempt that was redirected.
+    pub records: Vec<(AttemptId, Record)>,
+}
+
+/// The redirects that one command has received, whether or not it was resent after the last.
+#[derive(Copy, Clone, Debug, Default)]
+pub(super) struct ReceivedRedirects {
+    pub hops: u32,
+    pub bounces: u32,
+}
+
+pub(super) fn find(plan: &Plan, all: &ClientCommands) -> FoundRedirects {
+    let mut found = FoundRedirects::default();
+    for command in &all.commands {
+        let is_redirected = matches!(
+            all.facts.attempt(command.last).outcome,
+            AttemptOutcome::Redirected(_)
+        );
+        if command.first == command.last && !is_redirected {
+            continue;
+        }
+
+        let (path, received) = trace_path(plan, all, command, &mut found.records);
         if !path.hops.is_empty() {
-            paths.insert(command.last, path);
+            found.paths.insert(command.last, path);
+        }
+        if received.hops > 0 {
+            found.counts.insert(command.last, received);
         }
     }
-    (paths, records)
+    found
 }
 
 fn trace_path(
@@ -50,14 +73,37 @@ fn trace_path(
     all: &ClientCommands,
     command: &ObservedCommand,
     records: &mut Vec<(AttemptId, Record)>,
-) -> RedirectPath {
+) -> (RedirectPath, ReceivedRedirects) {
     let (client, number, _) = all.identify(command);
+    let mut received = ReceivedRedirects::default();
+    let mut record_hop = |id: AttemptId, from: NodeId, redirect: Redirect, bounce, is_followed| {
+        let attempt = all.facts.attempt(id);
+        received.hops += 1;
+        received.bounces += u32::from(bounce);
+
+        let hop = ClientEvent::Hop {
+            command: number,
+            kind: attempt.kind,
+            from,
+            to: redirect.to,
+            via: redirect.kind,
+            hops: received.hops,
+            bounce,
+            belief: redirect.belief,
+            is_followed,
+        };
+        let record = Record {
+            at: attempt.ended,
+            event: Event::Client(client, hop),
+        };
+        records.push((id, record));
+    };
+
     let resends = redirected_resends(all, command);
     let mut path = RedirectPath::default();
     let mut redirected_by = BTreeSet::new();
 
     for (index, resend) in resends.iter().enumerate() {
-        let attempt = all.facts.attempt(resend.earlier);
         let receiver = all.connection_of(all.facts.attempt(resend.later));
         let redirect = resend.redirect;
 
@@ -79,7 +125,6 @@ fn trace_path(
             path.is_mishandled |= resend.is_mishandled(all);
         }
         let bounce = is_bounce(receiver.node, |node| redirected_by.contains(&node));
-        path.bounces += u32::from(bounce);
         path.hops.push(ObservedHop {
             from: resend.from,
             code: redirect.kind.code(),
@@ -90,23 +135,24 @@ fn trace_path(
             asking: resend.asking(all),
         });
 
-        let hop = ClientEvent::Hop {
-            command: number,
-            kind: attempt.kind,
-            from: resend.from,
+        let taken = Redirect {
             to: receiver.server(),
-            via: redirect.kind,
-            hops: index as u32 + 1,
-            bounce,
-            belief: redirect.belief,
+            ..redirect
         };
-        let record = Record {
-            at: attempt.ended,
-            event: Event::Client(client, hop),
-        };
-        records.push((resend.earlier, record));
+        record_hop(resend.earlier, resend.from, taken, bounce, true);
     }
-    path
+
+    let last = all.facts.attempt(command.last);
+    if let AttemptOutcome::Redirected(index) = last.outcome
+        && let Some(from) = all.connection_of(last).node
+    {
+        let redirect = all.facts.redirects[index as usize];
+        redirected_by.insert(from);
+        let target = plan.addresses.node(redirect.to);
+        let bounce = is_bounce(target, |node| redirected_by.contains(&node));
+        record_hop(command.last, from, redirect, bounce, false);
+    }
+    (path, received)
 }
 
 fn redirected_resends(all: &ClientCommands, command: &ObservedCommand) -> Vec<RedirectedResend> {

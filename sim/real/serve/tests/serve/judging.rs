@@ -82,7 +82,7 @@ fn clients_with_identical_commands_are_kept_apart() {
         .judge();
     assert_eq!(
         (commands(&run), run.hops.total, run.errors["REDIRECT"]),
-        ([1, 1, 0], 0, 1)
+        ([1, 1, 0], 1, 1)
     );
     let met: Vec<_> = wire
         .clients
@@ -93,9 +93,9 @@ fn clients_with_identical_commands_are_kept_apart() {
 }
 
 #[test]
-fn a_resend_to_the_redirecting_node_is_a_hop_unless_it_keeps_the_pace_of_a_loop() {
-    for (earlier, hops, failed) in [
-        (vec![], 2_u64, 1),
+fn a_resend_to_the_redirecting_node_is_a_bounce_unless_it_keeps_the_pace_of_a_loop() {
+    for (earlier, bounces, failed) in [
+        (vec![], 2, 1),
         (vec![300, 800], 2, 1),
         (vec![300, 320], 0, 3),
     ] {
@@ -107,7 +107,7 @@ fn a_resend_to_the_redirecting_node_is_a_hop_unless_it_keeps_the_pace_of_a_loop(
         let (run, _) = script.judge();
         assert_eq!(
             [run.hops.total, run.bounces.total, run.commands.failed],
-            [hops, hops.saturating_sub(1), failed]
+            [3, bounces, failed]
         );
     }
 }

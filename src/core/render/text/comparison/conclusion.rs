@@ -22,8 +22,9 @@ use crate::render::text::summary::step_count;
 pub const NEGLIGIBLE: f64 = 0.01;
 
 /// The metrics that count as a remedy's cost: those that an application or an operator feels.
-pub(super) const COSTS: [Metric; 9] = [
+pub(super) const COSTS: [Metric; 10] = [
     Metric::LostWrites,
+    Metric::WritesAtRisk,
     Metric::DuplicateWrites,
     Metric::StaleReads,
     Metric::Failed,
@@ -261,6 +262,7 @@ const fn check_of(metric: Metric) -> Option<CheckId> {
         Metric::DuplicateWrites => Some(CheckId::DuplicateWrite),
         Metric::Flagged
         | Metric::Hops
+        | Metric::WritesAtRisk
         | Metric::Unfinished
         | Metric::HandOver
         | Metric::ReadOutage

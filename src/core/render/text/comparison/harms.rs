@@ -64,6 +64,10 @@ pub fn harm_table(harms: &HarmTable) -> Document {
     if has_inconclusive {
         table = table.number("inconclusive runs");
     }
+    let has_risk = harms.rows.iter().any(|row| row.writes_at_risk.is_some());
+    if has_risk {
+        table = table.number("writes at risk");
+    }
     table = if has_one_group {
         let heads = [
             "bounced clients",
@@ -94,6 +98,10 @@ pub fn harm_table(harms: &HarmTable) -> Document {
         ];
         if has_inconclusive {
             cells.push(vec![of_count(Some(row.inconclusive), "")]);
+        }
+        if has_risk {
+            let known = (!row.has_unknown_loss()).then_some(0);
+            cells.push(vec![of_count(row.writes_at_risk.or(known), "")]);
         }
         for name in &names {
             match row.groups.iter().find(|group| group.group == *name) {

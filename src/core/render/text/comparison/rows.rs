@@ -72,6 +72,7 @@ fn statistics_of(metric: Metric) -> MetricAggregation {
         | Metric::FullResyncs
         | Metric::PartialResyncs
         | Metric::LostWrites
+        | Metric::WritesAtRisk
         | Metric::TwoPrimaries
         | Metric::StaleReads => MetricAggregation::Sum,
     }

@@ -4,6 +4,7 @@ use itertools::Itertools;
 use rebound_batch::compare::{
     CompareReport, HarmRow, HarmTable, Metric, MetricUnit, RowStanding, VersionResults,
 };
+use rebound_sim::results::RunCoverage;
 use rebound_trial::chance::DECIDING_SEEDS;
 
 use super::conclusion::{COSTS, describe_verdicts};
@@ -37,6 +38,8 @@ pub fn document(report: &CompareReport) -> Option<Document> {
         });
     }
     let is_ranked = !rows.iter().all(RankedRow::is_unbeaten);
+    let untested = rows.iter().filter(|row| row.has_untested_rule());
+    let untested = untested.map(|row| &row.harm.label).join(", ");
 
     let mut answer = String::new();
     let is_undecided = !is_ranked && too_few_seeds_note(table).is_some();
@@ -68,6 +71,11 @@ pub fn document(report: &CompareReport) -> Option<Document> {
         text += is_grid(table).then(|| paragraph(&case[0].standing.case));
         text += list(unbeaten.map(RankedRow::describe));
     }
+    if !untested.is_empty() {
+        text += paragraph(format!(
+            "Left out, because a part of the rule never ran: {untested}."
+        ));
+    }
     Some(text + gap())
 }
 
@@ -98,7 +106,12 @@ fn in_every_case<'a>(
 
 impl RankedRow<'_> {
     fn is_unbeaten(&self) -> bool {
-        self.standing.beaten_by.is_empty()
+        self.standing.beaten_by.is_empty() && !self.has_untested_rule()
+    }
+
+    fn has_untested_rule(&self) -> bool {
+        let coverage = self.results.coverage.as_ref();
+        coverage.is_some_and(RunCoverage::has_untested_rule)
     }
 
     fn is_clean(&self) -> bool {
@@ -129,6 +142,9 @@ impl RankedRow<'_> {
         let mut costs: Vec<String> = COSTS.into_iter().filter_map(cost).collect();
         if self.harm.allows_stale_reads && sum(results, Metric::StaleReads) == 0 {
             costs.push("possible stale reads".to_owned());
+        }
+        if self.harm.has_unknown_loss() {
+            costs.insert(0, "an unknown number of lost writes".to_owned());
         }
         if !costs.is_empty() {
             text += &format!(". Price: {}", costs.join("; "));

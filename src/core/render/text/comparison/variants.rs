@@ -36,7 +36,8 @@ const HEADS: [&str; 5] = [
 ];
 
 /// The further metrics whose significant changes are reported.
-const SIDE_EFFECTS: [Metric; 8] = [
+const SIDE_EFFECTS: [Metric; 9] = [
+    Metric::WritesAtRisk,
     Metric::Bounces,
     Metric::DuplicateWrites,
     Metric::Unfinished,

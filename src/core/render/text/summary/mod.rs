@@ -3,6 +3,8 @@
 mod abbreviations;
 pub mod bounces;
 pub mod causes;
+pub mod caveats;
+pub mod coverage;
 pub mod findings;
 mod layout;
 pub mod model_limits;
@@ -15,4 +17,4 @@ pub mod worst_seed;
 
 pub use abbreviations::{Abbreviations, short_time};
 pub use layout::{OneScreenReport, PartRank};
-pub use opening::{SummaryOpening, UNTESTED_RULE, step_count};
+pub use opening::{SummaryOpening, step_count};

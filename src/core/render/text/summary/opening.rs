@@ -10,8 +10,8 @@ use rebound_batch::explain::{ExplainedOutage, RunExplanation};
 use rebound_engine::{Duration, Time};
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BouncedClient, Cause, CheckId, ClientCounts, ClientGroupReport, ClientTraffic, Finding,
-    HandOverCounts, Harm, HarmTotals, RunHarm, RunReport, StepSweepSummary, SweepReport,
+    BouncedClient, Cause, CheckId, ClientCounts, ClientGroupReport, ClientTraffic, Finding, Harm,
+    HarmTotals, RunCoverage, RunHarm, RunReport, StepSweepSummary, SweepReport, Verdict,
 };
 use rebound_sim::scenario::QuotedName;
 use rebound_sim::scenario::programs::NO_SCENARIO;
@@ -20,10 +20,10 @@ use crate::render::text::format::{
     RunOrSweepMetrics, count, count_of_cause, counts, detection_limit, grouped, is_inconclusive,
     share, short_span,
 };
-use crate::render::text::summary::{Abbreviations, bounces, outages, short_time, traffic};
+use crate::render::text::summary::{
+    Abbreviations, bounces, coverage, outages, short_time, traffic,
+};
 use crate::render::text::{latency, programs};
-
-pub const UNTESTED_RULE: &str = "The stated rule was not tested: it applied to no request.";
 
 /// The opening paragraphs of a report.
 pub struct SummaryOpening {
@@ -31,6 +31,8 @@ pub struct SummaryOpening {
     pub caveats: Vec<String>,
     /// The effect on the application.
     pub impact: String,
+    /// The line that says what was tested.
+    pub tested: Option<String>,
 }
 
 impl SummaryOpening {
@@ -49,7 +51,6 @@ impl SummaryOpening {
             findings_of: &|cause| count_of_cause(&report.causes, cause).map(|tally| tally.findings),
             examples: &report.findings,
             bounced_clients: report.bounced_clients.as_deref(),
-            hand_overs: describe_hand_overs(report.hand_overs, report.stated_rule.is_some()),
             has_real_clients: !report.traffic.is_empty() || !report.programs.is_empty(),
             traffic: &report.traffic,
             has_scenario: report.scenario != NO_SCENARIO,
@@ -57,19 +58,27 @@ impl SummaryOpening {
             real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
         };
-        let mut caveats = run_caveats(report);
-        if report.has_untested_rule() {
-            caveats.push(UNTESTED_RULE.to_owned());
-        }
-        caveats.extend(report.former_defaults.notice());
 
         // The report has already said that a program failed.
         let main = report.main_finding().map(|finding| finding.check);
         let lead = totals.lead(main.filter(|check| *check != CheckId::ProgramFailed));
         SummaryOpening {
-            caveats,
+            caveats: Self::run_caveats(report),
             impact: lead + &totals.describe_impact(),
+            tested: totals
+                .tested_line(report.coverage.as_ref(), report.verdict == Verdict::Flagged),
         }
+    }
+
+    /// Returns the reasons why a run's result is unknown or incomplete, and its missed steps.
+    pub fn run_caveats(report: &RunReport) -> Vec<String> {
+        let mut caveats = run_caveats(report);
+        caveats.extend(untested_rule(
+            report.coverage.as_ref(),
+            report.has_untested_rule(),
+        ));
+        caveats.extend(report.former_defaults.notice());
+        caveats
     }
 
     /// Omits the outage lengths if `example` never ended, because they would only measure the rest
@@ -87,7 +96,6 @@ impl SummaryOpening {
             findings_of: &|cause| count_of_cause(&report.causes, cause).map(|tally| tally.findings),
             examples: &[],
             bounced_clients: None,
-            hand_overs: describe_hand_overs(report.hand_overs, report.stated_rule.is_some()),
             has_real_clients: programs::options(&report.overrides).is_some(),
             traffic: &[],
             has_scenario: report.scenario != NO_SCENARIO,
@@ -120,6 +128,7 @@ impl SummaryOpening {
         SummaryOpening {
             caveats: Self::sweep_caveats(report),
             impact,
+            tested: totals.tested_line(report.coverage.as_ref(), flagged > 0),
         }
     }
 
@@ -149,9 +158,9 @@ impl SummaryOpening {
             ));
         }
 
-        if report.stated_rule.is_some() && report.hand_overs.is_some_and(|met| met.requests == 0) {
-            caveats.push(UNTESTED_RULE.to_owned());
-        }
+        let is_unmet = report.hand_overs.is_some_and(|met| met.requests == 0);
+        let is_rule_unused = report.stated_rule.is_some() && is_unmet;
+        caveats.extend(untested_rule(report.coverage.as_ref(), is_rule_unused));
 
         let open_questions = [
             (
@@ -204,31 +213,13 @@ fn worst_check(report: &SweepReport) -> Option<CheckId> {
         .min_by_key(|check| (check.description().harm, *check))
 }
 
-/// Says how many requests met a hand-over, or the stated rule. Without any, a clean result says
-/// nothing about it. For a rule, that is a caveat.
-fn describe_hand_overs(counts: Option<HandOverCounts>, has_rule: bool) -> Option<String> {
-    let counts = counts?;
-    if has_rule {
-        let requests = count(counts.requests, "request");
-        return (counts.requests > 0).then(|| format!("The stated rule applied to {requests}."));
+/// Names the parts of a stated rule that never ran. A stored report without coverage says only
+/// whether the whole rule `is_unused`.
+fn untested_rule(coverage: Option<&RunCoverage>, is_unused: bool) -> Option<String> {
+    match coverage {
+        Some(coverage) => coverage.describe_untested_rule(),
+        None => is_unused.then(|| RunCoverage::UNTESTED_RULE.to_owned()),
     }
-
-    let hand_overs = match counts.total {
-        1 => "the hand-over".to_owned(),
-        total if counts.met == 0 || counts.met == total => {
-            format!("the {} hand-overs", grouped(total))
-        }
-        total => format!(
-            "{} of the {} hand-overs",
-            grouped(counts.met),
-            grouped(total)
-        ),
-    };
-    Some(match (counts.requests, counts.total) {
-        (0, 1) => "The hand-over was not tested: no request met it.".to_owned(),
-        (0, _) => format!("The hand-over was not tested: no request met {hand_overs}."),
-        (requests, _) => format!("{} met {hand_overs}.", count(requests, "request")),
-    })
 }
 
 /// Says in how many seeds a step took effect, and why it did not in one of the others.
@@ -329,7 +320,6 @@ struct ClientImpactMetrics<'a> {
     /// The findings that a run's report has kept.
     examples: &'a [Finding],
     bounced_clients: Option<&'a [BouncedClient]>,
-    hand_overs: Option<String>,
     has_real_clients: bool,
     has_scenario: bool,
     traffic: &'a [ClientTraffic],
@@ -347,6 +337,14 @@ impl ClientImpactMetrics<'_> {
             Some(check) if !begins_with_harm => format!("{} ", check.description().summary),
             Some(_) | None => String::new(),
         }
+    }
+
+    fn tested_line(&self, record: Option<&RunCoverage>, is_flagged: bool) -> Option<String> {
+        let is_simulated = self.count_findings(CheckId::NotSimulated) == 0;
+        if !self.has_scenario || !is_simulated {
+            return None;
+        }
+        coverage::tested_line(record?, is_flagged)
     }
 
     /// Says what the clients experienced: each harm, the worst first, and whether writes were lost.
@@ -375,7 +373,6 @@ impl ClientImpactMetrics<'_> {
             sentences.extend(self.describe_outage().or(explained));
         }
         sentences.extend(self.describe_safety().map(str::to_owned));
-        sentences.extend(self.hand_overs.clone());
         sentences.join(" ")
     }
 

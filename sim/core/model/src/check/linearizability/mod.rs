@@ -29,7 +29,7 @@ pub(super) struct LinearizabilityCheck {
 
 impl Check for LinearizabilityCheck {
     const SUBSCRIPTIONS: EventKinds =
-        EventKinds::of(&[EventKind::Issued, EventKind::Element, EventKind::Ended]);
+        EventKinds::of(&[EventKind::IssuedWrite, EventKind::Element, EventKind::Ended]);
 
     fn new(plan: &Plan) -> LinearizabilityCheck {
         LinearizabilityCheck {

@@ -131,9 +131,10 @@ fn plan_with_phases(
     // The processes, their addresses and the network between them.
     let names = ScenarioNameTable::new(scenario)?;
     let (mut nodes, mut addresses) = nodes::nodes(scenario)?;
-    let rule = stated_rule::resolve(scenario)?.map(Arc::new);
+    let rule = stated_rule::resolve(scenario)?;
+    let table = rule.as_ref().map(|rule| Arc::new(rule.table));
     for node in &mut nodes {
-        node.config.rule.clone_from(&rule);
+        node.config.rule.clone_from(&table);
     }
     let dns_targets = nodes::named(scenario, &names, &mut addresses)?;
     let cluster = cluster::cluster(scenario, &nodes)?;
@@ -198,6 +199,7 @@ fn plan_with_phases(
         unnamed: ReplayFallback::Calm,
         tie_break: scenario.tie_break.into(),
         checks: scenario.checks.clone(),
+        rule_lines: rule.map(|rule| rule.lines).unwrap_or_default(),
         real,
         // `complete` resolves these.
         dns: DnsPlan::default(),
@@ -213,7 +215,6 @@ fn plan_with_phases(
         request_names: RequestNames::default(),
         execution: ExecutionOptions::default(),
     };
-    plan.checks.stale_read.enabled |= plan.rule_serves_reads() && !plan.states_stale_read_check();
     complete(&mut plan, scenario, &names)?;
     Ok(plan)
 }

@@ -4,6 +4,7 @@ use super::client::BlockingOperation;
 use super::loading::loading_error;
 use super::stated_rule::RuleOutcome;
 use super::{ConnSlot, Effect, EventLoopTurn, OPERATOR_HOST, Server};
+use crate::valkey::RuleUse;
 use crate::valkey::{
     AddressBook, Command, CommandKind, ErrorKind, ErrorWording, FailoverState,
     FailoverTargetRedirectRule, Flags, Gate, GateVerdict, InjectedDefect, LinkState,
@@ -509,16 +510,30 @@ impl Server {
             command,
             verdict,
             belief: self.replication_status(),
-            is_ruled: turn.config.rule.is_some() && self.is_ruled(slot, command, turn),
+            rule_use: (turn.config.rule.as_ref()).and_then(|_| self.rule_use(slot, command, turn)),
         }));
     }
 
     #[cold]
-    fn is_ruled(&self, slot: ConnSlot, kind: CommandKind, turn: &EventLoopTurn<'_>) -> bool {
+    fn rule_use(
+        &self,
+        slot: ConnSlot,
+        kind: CommandKind,
+        turn: &EventLoopTurn<'_>,
+    ) -> Option<RuleUse> {
         let gate = Gate::StatedRule;
         let flags = self.effective_flags(slot, kind, turn);
-        self.evaluate_gate(gate, slot, kind, flags, turn) == CommandGateDecision::FollowRule
-            && self.rule_response(gate, slot, flags, turn).is_some()
+        if self.evaluate_gate(gate, slot, kind, flags, turn) != CommandGateDecision::FollowRule {
+            return None;
+        }
+
+        let (case, response) = self.rule_response(gate, slot, flags, turn)?;
+        let held_until = self.clients[slot.0 as usize].held_until;
+        let is_past_limit = held_until.is_some_and(|end| end <= turn.now);
+        Some(RuleUse {
+            case,
+            has_hold_ended: response.hold_limit.is_some() && is_past_limit,
+        })
     }
 }
 

@@ -146,6 +146,13 @@ impl Server {
         *client.held_until.get_or_insert(end)
     }
 
+    /// Returns whether the stated rule holds a command until a limit.
+    pub fn has_limited_hold(&self) -> bool {
+        self.clients.iter().any(|client| {
+            client.held_until.is_some() && matches!(client.blocked, BlockingOperation::Postponed(_))
+        })
+    }
+
     /// Applies the limits of the stated rule to the writes that `waiting-for-sync` has postponed.
     pub(super) fn limit_earlier_holds(&mut self, turn: &EventLoopTurn<'_>) {
         if turn.config.rule.is_none() {

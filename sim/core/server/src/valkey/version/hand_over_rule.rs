@@ -74,6 +74,15 @@ impl RuleCase {
     }
 }
 
+/// One application of a stated rule to a command.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct RuleUse {
+    /// The command's case.
+    pub case: RuleCase,
+    /// True if the command's hold has reached its limit, so that the action after `then` applies.
+    pub has_hold_ended: bool,
+}
+
 /// Some cases of one moment. An omitted part stands for both of its values.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct RuleSelector {
@@ -121,6 +130,12 @@ impl RuleSelector {
             self.clients.map(Into::into),
         ];
         words.into_iter().flatten().collect()
+    }
+}
+
+impl fmt::Display for RuleSelector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.words().join(" "))
     }
 }
 
@@ -235,10 +250,10 @@ impl HandOverRule {
         self.cases().any(|(case, _)| case.moment == moment)
     }
 
-    /// Returns the rule as lines of a scenario, such as `hand-over writes: hold`.
-    pub fn lines(&self) -> Vec<String> {
+    /// Returns the fewest lines that state the rule.
+    pub fn statements(&self) -> Vec<(RuleSelector, RuleResponse)> {
         let mut written = HandOverRule::EMPTY;
-        let mut lines = Vec::new();
+        let mut statements = Vec::new();
         for selector in RuleSelector::all() {
             let Some(response) = selector.cases().find_map(|case| self.response(case)) else {
                 continue;
@@ -249,10 +264,17 @@ impl HandOverRule {
                 selector
                     .cases()
                     .for_each(|case| written.set(case, response));
-                lines.push(format!("{}: {response}", selector.words().join(" ")));
+                statements.push((selector, response));
             }
         }
-        lines
+        statements
+    }
+
+    /// Returns the rule as lines of a scenario, such as `hand-over writes: hold`.
+    pub fn lines(&self) -> Vec<String> {
+        let statements = self.statements().into_iter();
+        let line = |(selector, response)| format!("{selector}: {response}");
+        statements.map(line).collect()
     }
 }
 

@@ -37,7 +37,7 @@ pub use defect::InjectedDefect;
 pub use gate::Gate;
 pub use hand_over_rule::{
     HandOverRule, RuleAccess, RuleAction, RuleCase, RuleClients, RuleMoment, RuleResponse,
-    RuleSelector,
+    RuleSelector, RuleUse,
 };
 pub use redis_rules::LegacyRedisRules;
 pub use remedy::{FailoverRemedySet, Remedy, RemedyTargetRule};

@@ -319,7 +319,7 @@ impl Remedy {
                 "promotions requested by a dead primary, and promotions of a node that has restarted with an old snapshot"
             }
             Remedy::EpochRedirect => {
-                "redirect loops between two replicas, including those of REPLICAOF by hand"
+                "redirect loops between two replicas, including those of REPLICAOF by hand: thousands of redirects become tens"
             }
             Remedy::BounceGuard => "storms: thousands of redirects become tens",
             Remedy::AnswersByVoter => {
@@ -405,8 +405,8 @@ impl Remedy {
                 "a FORCE to a target that lags, and an abort that the target has not heard of"
             }
             Remedy::EpochRedirect => {
-                "old libraries, the first redirect of a new client, and the two redirects from a \
-                 replica of a replica"
+                "old libraries, the redirects that a client receives and ignores, and the two \
+                 redirects from a replica of a replica"
             }
             Remedy::BounceGuard => "more than one redirect for a command",
             Remedy::AnswersByVoter => "refusals that a new epoch cannot change",

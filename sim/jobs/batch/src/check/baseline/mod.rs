@@ -3,6 +3,7 @@
 //! A run with the kept trace costs nothing further. Otherwise the entry's further runs are repeated.
 //! They decide whether a difference is chance, and can show one that the kept seed does not.
 
+mod coverage;
 mod evidence;
 mod record;
 
@@ -11,7 +12,7 @@ use std::sync::Arc;
 
 use rebound_engine::Schedule;
 use rebound_sim::harm_change::{HarmChange, HarmTrend};
-use rebound_sim::results::{CheckId, FindingIdentity, RunHarm, RunReport, Verdict};
+use rebound_sim::results::{CheckId, FindingIdentity, RunCoverage, RunHarm, RunReport, Verdict};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_trial::comparison::HarmFigures;
@@ -43,8 +44,14 @@ const RATE_EVENT_BUDGET: u64 = 2 * EVENT_BUDGET;
 
 /// The records of further seeds, by the plan's address, the version's name and the seed. The further
 /// seeds of a scenario's entries overlap. Each record keeps its plan alive, so no address is reused.
-pub(super) type FurtherSeedCache =
-    Memo<(usize, &'static str, u64), (Arc<Plan>, Option<KeptRunRecord>)>;
+pub(super) type FurtherSeedCache = Memo<(usize, &'static str, u64), (Arc<Plan>, FurtherRun)>;
+
+/// The results of a further seed. A run that breaks has none, and says nothing about the kept seed.
+#[derive(Clone, Debug, Default)]
+pub(super) struct FurtherRun {
+    record: Option<KeptRunRecord>,
+    coverage: Option<Arc<RunCoverage>>,
+}
 
 /// Returns the record of a run, unless its harm is unknown.
 fn record_of_run(run: &RunReport) -> Option<KeptRunRecord> {
@@ -76,6 +83,19 @@ pub struct BaselineComparison {
     pub remarks: Vec<String>,
     /// True if a further harm or another finding is confirmed.
     pub has_regressed: bool,
+    /// The parts of the kept coverage that no run has any more.
+    pub untested: Vec<String>,
+}
+
+impl BaselineComparison {
+    /// Returns the comparison of a seed that no longer tests these parts. Its harm says nothing.
+    pub(super) fn of_lost_coverage(untested: Vec<String>) -> BaselineComparison {
+        BaselineComparison {
+            remarks: vec![format!("No longer tested: {}.", untested.join("; "))],
+            untested,
+            ..BaselineComparison::default()
+        }
+    }
 }
 
 impl RegressionTask {
@@ -91,16 +111,29 @@ impl RegressionTask {
         })
     }
 
-    /// Returns the record of a further run. One that breaks says nothing about the kept seed.
-    fn record_of(&self, seed: u64, schedule: Option<&Schedule>) -> Option<KeptRunRecord> {
-        let execute = || record_of_run(&self.measure(seed, schedule).ok()?);
-        if schedule.is_some() {
-            return execute();
-        }
+    fn further_run(&self, seed: u64) -> FurtherRun {
+        let execute = || match self.measure(seed, None) {
+            Ok(run) => FurtherRun {
+                record: record_of_run(&run),
+                coverage: run.coverage.map(Arc::new),
+            },
+            Err(_) => FurtherRun::default(),
+        };
 
         let key = (Arc::as_ptr(&self.plan).addr(), self.version.name, seed);
-        let (_, record) = self.cache.get(key, || (Arc::clone(&self.plan), execute()));
-        record
+        let (_, run) = self.cache.get(key, || (Arc::clone(&self.plan), execute()));
+        run
+    }
+
+    fn record_of(&self, seed: u64, schedule: Option<&Schedule>) -> Option<KeptRunRecord> {
+        match schedule {
+            Some(_) => record_of_run(&self.measure(seed, schedule).ok()?),
+            None => self.further_run(seed).record,
+        }
+    }
+
+    fn coverage_of(&self, seed: u64) -> Option<Arc<RunCoverage>> {
+        self.further_run(seed).coverage
     }
 
     /// Executes the further runs of `entry`, whose seed has taken `events`.
@@ -133,7 +166,7 @@ impl RegressionTask {
             runs.extend(more.map(measure));
         }
 
-        if let Some(schedule) = &entry.schedule {
+        if let Some(schedule) = &entry.schedule_for(&self.plan) {
             runs.push(self.record_of(seed, Some(schedule)));
         }
         FurtherRuns::of(&runs, entry.schedule.is_some())
@@ -151,6 +184,7 @@ pub(super) struct KeptBaseline<'a> {
     seed: u64,
     kept: KeptRunRecord,
     further: &'a FurtherRuns,
+    schedule: Option<Schedule>,
     evidence: OnceCell<FurtherEvidence>,
 }
 
@@ -175,6 +209,7 @@ impl<'a> KeptBaseline<'a> {
             seed,
             kept,
             further: entry.further_runs.as_ref()?,
+            schedule: entry.schedule_for(&task.plan),
             evidence: OnceCell::new(),
         })
     }
@@ -194,7 +229,7 @@ impl<'a> KeptBaseline<'a> {
             for (index, seed) in further_seeds(self.seed, self.further.seeds).enumerate() {
                 pairs.extend(pair(self.further.record(index), Some(seed), None));
             }
-            if let Some(schedule) = &self.entry.schedule {
+            if let Some(schedule) = &self.schedule {
                 let before = self.further.record_of_schedule();
                 pairs.extend(pair(before, None, Some(schedule)));
             }
@@ -221,8 +256,19 @@ impl<'a> KeptBaseline<'a> {
             return comparison;
         };
 
+        // A schedule's run has its own coverage, which the entry does not store.
+        let coverages = self.entry.coverage.as_ref().zip(run.coverage.as_ref());
+        let has_tested_less = *before == self.kept
+            && coverages.is_some_and(|(kept, now)| !coverage::is_comparable(kept, now));
+
         for change in before.figures.changes_in(&after.figures) {
-            self.judge_harm(change, &mut comparison);
+            if has_tested_less && !change.is_regression() {
+                let remark =
+                    format!("{change} The run has also tested less, which may explain that.");
+                comparison.remarks.push(remark);
+            } else {
+                self.judge_harm(change, &mut comparison);
+            }
         }
         self.judge_findings(before, &after, &mut comparison);
 

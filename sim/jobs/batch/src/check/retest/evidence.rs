@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::harm_change::HarmChange;
-use rebound_sim::results::{CheckId, Harm, Owner, RunReport};
+use rebound_sim::results::{CheckId, Harm, Owner, RunCoverage, RunReport};
 use rebound_sim::trace::NoTrace;
 use rebound_trial::paired::{is_conclusive, rules_out};
 
@@ -57,6 +57,8 @@ pub(super) struct RetestEvidence {
     pub needs_other_seeds: bool,
     /// The number of further seeds with a conclusive run.
     pub other_seeds: u64,
+    /// The coverage of all runs.
+    pub coverage: RunCoverage,
 }
 
 impl RetestEvidence {
@@ -123,10 +125,46 @@ impl SeedRetest<'_> {
         }
         if !evidence.with_fate(FindingFate::Gone).is_empty() {
             self.confirm_with_control(&mut evidence)?;
-            // A scenario with its own choices has the same run for every seed.
-            evidence.needs_other_seeds = self.task.plan.choices.is_none();
+        }
+
+        // One run seldom reaches every part of a rule. A scenario with its own choices has the same
+        // run for every seed.
+        let has_claim = !evidence.with_fate(FindingFate::Gone).is_empty()
+            || self.task.plan.stated_rule().is_some();
+        evidence.needs_other_seeds = has_claim && self.task.plan.choices.is_none();
+        for coverage in runs.iter().filter_map(|run| run.coverage.as_ref()) {
+            evidence.coverage.add(coverage);
         }
         Ok(evidence)
+    }
+
+    /// Doubts a retest whose runs have missed a part of the stated rule, or of what the kept run met.
+    pub(crate) fn doubt_untested_parts(&self, evidence: &mut RetestEvidence) {
+        let now = &evidence.coverage;
+        if now.runs == 0 || evidence.witness.is_some() {
+            return;
+        }
+
+        let kept = self.entry.coverage.clone().unwrap_or_default();
+        let lost_checks = kept.checks.losses_in(&now.checks);
+        let is_same_software =
+            self.entry.has_real_servers() == self.task.version.binaries().is_some();
+        let has_kept_bounce = self.entry.findings.contains(&CheckId::Bounce);
+
+        let reason = if now.has_untested_rule() {
+            now.describe_untested_rule()
+        } else if kept.failovers > 0 && now.failovers == 0 {
+            Some("no failover completed".to_owned())
+        } else if has_kept_bounce && kept.could_bounce() && !now.could_bounce() {
+            Some("no request met the failover".to_owned())
+        } else if is_same_software && !lost_checks.is_empty() {
+            Some(format!("no longer tested: {}", lost_checks.join(", ")))
+        } else {
+            None
+        };
+        if let Some(reason) = reason {
+            evidence.doubt_gone_findings(reason);
+        }
     }
 
     /// A seed from the other architecture gives another run, so it cannot show that a finding is
@@ -162,7 +200,7 @@ impl SeedRetest<'_> {
     /// The schedule names the few choices that the finding needs.
     fn run_seed_and_schedule(&self, case: &RunSpec) -> Result<Vec<RunReport>, Error> {
         let mut runs = vec![case.run(&mut NoTrace)?];
-        if let Some(schedule) = &self.entry.schedule {
+        if let Some(schedule) = &self.entry.schedule_for(&case.plan) {
             runs.push(case.with_runner(|runner| runner.follow(self.seed, schedule, &mut NoTrace))?);
         }
         Ok(runs)

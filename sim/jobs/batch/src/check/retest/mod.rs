@@ -5,6 +5,7 @@ mod evidence;
 mod harm;
 mod other_seeds;
 mod report;
+mod shrunk;
 mod target;
 
 use std::path::Path;
@@ -23,7 +24,7 @@ use target::SeedRetest;
 
 pub use report::RetestedSeed;
 
-/// Runs every kept seed of the folder on the subject, whichever version it was kept under. The
+/// Runs every kept seed and shrunk scenario of the folder on the subject, whichever version it was kept under. The
 /// report has a [`RetestedSeed`] for each item. The changes are those of the runs as they were kept.
 ///
 /// An item passes if no finding remains, none is new, and no worse harm has come. A seed that cannot run, or whose runs show
@@ -37,8 +38,10 @@ pub fn retest(
 ) -> Result<RegressionCheckResults, RegressionCheckError> {
     let subject = &options.subject;
     let file = regression_file(&options.folder);
-    let entries = RegressionFile::read(&file)?;
-    let pinned = tasks::discover_kept_seeds(&options.folder, &entries, subject)?;
+    let mut entries = RegressionFile::read(&file)?;
+    let mut pinned = tasks::discover_kept_seeds(&options.folder, &entries, subject)?;
+    shrunk::add_seeds(&options.folder, subject, &mut entries, &mut pinned)?;
+
     let retests = pinned
         .iter()
         .map(|pinned| SeedRetest::new(pinned.task.clone(), &entries[pinned.entry], subject));
@@ -65,6 +68,7 @@ pub fn retest(
 
     for (retest, evidence) in retests.iter().zip(&mut evidence) {
         retest.doubt_foreign_seed(evidence);
+        retest.doubt_untested_parts(evidence);
     }
 
     let mut results = assemble(&retests, &evidence, &file);

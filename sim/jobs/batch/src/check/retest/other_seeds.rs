@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rebound_sim::results::{CheckId, Owner};
+use rebound_sim::results::{CheckId, Owner, RunCoverage};
 use rebound_sim::trace::NoTrace;
 
 use super::ObservedPool;
@@ -30,6 +30,7 @@ struct OtherSeedRun {
     causes: CausesByCheck,
     is_conclusive: bool,
     is_excused: bool,
+    coverage: Option<RunCoverage>,
 }
 
 /// A kind of harm.
@@ -110,6 +111,9 @@ pub(super) fn search(
             for &index in indices {
                 if seed != retests[index].seed {
                     results.entry(index).or_default().add(run, tells_causes);
+                    if let Some(coverage) = run.and_then(|run| run.coverage.as_ref()) {
+                        evidence[index].coverage.add(coverage);
+                    }
                 }
             }
         })?;
@@ -159,6 +163,7 @@ fn run(case: &RunSpec, fail_on: Option<&[Owner]>) -> Result<Option<OtherSeedRun>
             causes: causes_of(&run),
             is_conclusive: is_conclusive(&run),
             is_excused: is_excused(&run, fail_on),
+            coverage: run.coverage,
         })),
         Err(Error::Process(_)) => Ok(None),
         Err(error) => Err(error),
@@ -292,6 +297,7 @@ mod tests {
             ..RetestEvidence::default()
         };
         let run = found.map(|causes| OtherSeedRun {
+            coverage: None,
             seed: 7,
             causes,
             is_conclusive: true,

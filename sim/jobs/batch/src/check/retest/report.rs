@@ -117,11 +117,15 @@ impl RetestedSeed {
                 .unwrap_or_else(|| "still clean".to_owned()),
             note: Some(retest.entry.note.clone()).filter(|note| !note.is_empty()),
             replay,
+            coverage: None,
+            untested: Vec::new(),
+            caveats: Vec::new(),
         };
         RegressionTaskResult {
             item,
             seed,
             run: None,
+            sample: None,
             has_untested_rule: false,
         }
     }

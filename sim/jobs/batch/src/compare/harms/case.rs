@@ -1,7 +1,7 @@
 //! Compares each row of one case with each other row, to find the rows that none beats.
 
 use rebound_pool::sinks::metrics::RunMetrics;
-use rebound_sim::results::{Harm, ReadOrWrite, RunReport};
+use rebound_sim::results::{CheckId, Harm, ReadOrWrite, RunHarm, RunReport};
 use rebound_trial::comparison::{FigurePair, HarmFigures, PairedHarmTally};
 use rebound_trial::paired::is_conclusive;
 
@@ -23,6 +23,8 @@ struct RowPairTally {
     /// By [`ReadOrWrite`]. The outage of a run is the longer of the two, so it would hide that a row
     /// serves reads while its writes wait.
     waits: [PairedHarmTally; ReadOrWrite::ALL.len()],
+    /// True if some run of the baseline had a wait that is a harm in itself.
+    has_long_baseline_wait: bool,
     /// True if only the baseline's run of some seed was inconclusive.
     has_unjudged_baseline: bool,
 }
@@ -55,7 +57,8 @@ impl CaseTally {
     /// Returns whether `row` is clearly worse than `other` in some harm, and better in none.
     pub fn is_beaten(&self, row: usize, other: usize) -> bool {
         let pair = &self.pairs[row][other];
-        pair.is_worse() && !pair.may_be_better()
+        let worst = pair.worst_disadvantage();
+        worst.is_some_and(|worst| !pair.may_be_better() && !pair.has_outweighing_wait(worst))
     }
 
     /// Returns the requests of `row` that met a hand-over, if it had one.
@@ -80,28 +83,51 @@ impl RowPairTally {
                 HarmFigures([(Harm::LongOutage, report.longest_outage_ns(kind))].into())
             };
             tally.add(&FigurePair::of_seed(wait(&baseline.0), wait(&run.0)));
+            self.has_long_baseline_wait |=
+                baseline.0.longest_outage_ns(kind) > RunHarm::LONG_OUTAGE.0;
         }
     }
 
-    fn figures(&self) -> impl Iterator<Item = &PairedHarmTally> {
-        self.waits.iter().chain([&self.harm.figures])
+    /// Returns the worst harm of which the row has more, beyond chance. One seed may be the only one
+    /// that reaches a bug, so any finding counts against a baseline that has none.
+    fn worst_disadvantage(&self) -> Option<Harm> {
+        let is_disadvantage = |(_, trend): &(CheckId, FindingTrend)| {
+            matches!(trend, FindingTrend::New | FindingTrend::MoreFrequent)
+                || (*trend == FindingTrend::PerhapsNew && self.harm.has_clean_baseline())
+        };
+        let findings = self.harm.trends().filter(is_disadvantage);
+        let of_findings = findings.map(|(check, _)| check.description().harm);
+
+        let figures = self.waits.iter().chain([&self.harm.figures]);
+        let growths = figures.flat_map(PairedHarmTally::growths);
+        of_findings.chain(growths.map(|change| change.harm)).min()
     }
 
-    /// Returns whether the row has more of some harm, beyond chance.
-    fn is_worse(&self) -> bool {
-        let mut trends = self.harm.trends();
-        let has_more_findings =
-            trends.any(|trend| matches!(trend, FindingTrend::New | FindingTrend::MoreFrequent));
-        has_more_findings || self.figures().any(|tally| !tally.growths().is_empty())
-    }
-
-    /// Returns whether the row has less of some harm, or the baseline may hide some. This needs no
-    /// test of chance: a rare loss of data in the baseline must keep it from winning.
+    /// Returns whether the row has less of some harm other than a wait, or the baseline may hide
+    /// some. This needs no test of chance: a rare loss of data in the baseline must keep it from
+    /// winning.
     fn may_be_better(&self) -> bool {
-        let mut trends = self.harm.trends();
-        let has_fewer_findings = trends
-            .any(|trend| trend <= FindingTrend::PerhapsGone || trend == FindingTrend::NotJudged);
-        let has_lower_figure = self.figures().any(PairedHarmTally::has_lower_total);
-        has_fewer_findings || has_lower_figure || self.has_unjudged_baseline
+        let has_fewer_findings = self.harm.trends().any(|(_, trend)| {
+            trend <= FindingTrend::PerhapsGone || trend == FindingTrend::NotJudged
+        });
+        let has_lower_count = Harm::OF_CLIENTS
+            .into_iter()
+            .any(|harm| harm != Harm::LongOutage && self.harm.figures.has_lower_total(harm));
+        has_fewer_findings || has_lower_count || self.has_unjudged_baseline
+    }
+
+    /// Returns whether a shorter wait may be worth the row's `worst` disadvantage. The worse that is,
+    /// the more the wait must show.
+    fn has_outweighing_wait(&self, worst: Harm) -> bool {
+        let wait = Harm::LongOutage;
+        self.waits.iter().any(|tally| {
+            let is_confirmed = tally.has_fallen(wait);
+            let suffices = if matches!(worst, Harm::LostData | Harm::WrongData) {
+                is_confirmed && self.has_long_baseline_wait
+            } else {
+                is_confirmed || worst == wait
+            };
+            suffices && tally.has_lower_total(wait)
+        })
     }
 }

@@ -34,6 +34,9 @@ pub struct HarmRow {
     pub inconclusive: u64,
     /// The client groups, in the scenario's order.
     pub groups: Vec<GroupHarm>,
+    /// The acknowledged writes that were at risk when their runs ended. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub writes_at_risk: Option<u64>,
     /// True if the runs had a hand-over, in which the demoted primary answers the reads of some
     /// client group. Those can be stale, even if none of these runs shows it.
     pub allows_stale_reads: bool,
@@ -45,6 +48,14 @@ pub struct HarmRow {
     pub standing: Option<RowStanding>,
 }
 
+impl HarmRow {
+    /// Returns whether the runs could not count some group's lost writes, and put none at risk.
+    pub fn has_unknown_loss(&self) -> bool {
+        let mut groups = self.groups.iter();
+        self.writes_at_risk.is_none() && groups.any(|group| group.lost_writes.is_none())
+    }
+}
+
 /// The rank of a row among the rows of its case.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -53,9 +64,10 @@ pub struct RowStanding {
     pub case: String,
     /// The file or the value that sets the row apart in its case, such as `rule=forward`.
     pub choice: String,
-    /// The choices of this case that are clearly better in some harm, and worse in none.
+    /// The choices of this case that are clearly better in some harm, and worse in none. If a part of
+    /// the row's rule never ran, its harm is unknown, and every clean row is among them.
     pub beaten_by: Vec<String>,
-    /// True if no request met the row's stated rule or, without one, its hand-over.
+    /// True if a part of the row's stated rule never ran or, without one, no request met its hand-over.
     pub is_hand_over_untested: bool,
 }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::report::{FindingChange, FindingTrend, GroupHarm, HarmRow};
 use crate::compare::report::VersionResults;
-use rebound_trial::chance::PairedVerdicts;
+use rebound_trial::chance::{DECIDING_SEEDS, PairedVerdicts};
 use rebound_trial::comparison::{FigurePair, HarmFigures, PairedHarmTally, replacement};
 use rebound_trial::paired::is_conclusive;
 
@@ -125,9 +125,15 @@ impl HarmTally {
         }
     }
 
-    /// Returns the trend of each check that has findings here or in the baseline.
-    pub(super) fn trends(&self) -> impl Iterator<Item = FindingTrend> {
-        self.findings.values().map(PairedFindingTally::trend)
+    /// Returns each check that has findings here or in the baseline, with its trend.
+    pub(super) fn trends(&self) -> impl Iterator<Item = (CheckId, FindingTrend)> {
+        let findings = self.findings.iter();
+        findings.filter_map(|(check, tally)| Some((CheckId::named(check)?, tally.trend())))
+    }
+
+    /// Returns whether the baseline has no finding, in enough runs to rank it.
+    pub(super) fn has_clean_baseline(&self) -> bool {
+        self.runs >= DECIDING_SEEDS && self.findings.values().all(|tally| tally.before == 0)
     }
 
     fn grow_to(&mut self, groups: usize) {
@@ -165,7 +171,11 @@ impl HarmTally {
         let is_exposed = |(index, group): (usize, &ClientGroupReport)| {
             group.reads.latency.count > 0 && answers_reads_when_demoted(version, plan, index)
         };
+        let at_risk = results.figures.get(Metric::WritesAtRisk.name());
+        let at_risk = at_risk.map(|writes| (writes.mean * runs as f64).round() as u64);
+
         HarmRow {
+            writes_at_risk: at_risk.filter(|writes| *writes > 0),
             label: label.to_owned(),
             runs,
             flagged: results.verdicts.flagged,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use itertools::Itertools;
 use rebound_pool::sinks::metrics::RunMetrics;
-use rebound_sim::results::{MODEL, RunReport};
+use rebound_sim::results::{MODEL, RunCoverage, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
@@ -50,7 +50,7 @@ impl ScenarioVariant {
         ScenarioVariant {
             choice,
             case: String::new(),
-            plan: plan.with_stale_read_check(),
+            plan,
             version,
         }
     }
@@ -108,6 +108,7 @@ pub fn compare_variants(
         finished_seeds = finished;
 
         let mut of_case = Vec::new();
+        let mut untested_rules = Vec::new();
         for (index, (variant, tally)) in case.iter().zip(&tallies).enumerate() {
             let baseline = (index > 0).then(|| &tallies[0]);
             let (scenario, summary) = tally.report(baseline, variants.len() - 1);
@@ -118,10 +119,13 @@ pub fn compare_variants(
                 &scenario.versions[0],
                 baseline.is_none(),
             ));
+            let coverage = scenario.versions[0].coverage.as_ref();
+            untested_rules.push(coverage.is_some_and(RunCoverage::has_untested_rule));
             rows.push((scenario, summary));
         }
         for index in 0..case.len() {
-            of_case[index].standing = Some(standing(case, &of_case, &harms, index));
+            of_case[index].standing =
+                Some(standing(case, &of_case, &harms, &untested_rules, index));
         }
         harm_rows.extend(of_case);
     }
@@ -181,12 +185,21 @@ fn standing(
     case: &[ScenarioVariant],
     rows: &[HarmRow],
     harms: &CaseTally,
+    untested_rules: &[bool],
     index: usize,
 ) -> RowStanding {
-    // A known risk of stale reads counts against a row, even if these runs show none.
+    let own = &rows[index];
     let is_better = |other: &usize| {
-        let adds_risk = rows[*other].allows_stale_reads && !rows[index].allows_stale_reads;
-        harms.is_beaten(index, *other) && !adds_risk
+        let row = &rows[*other];
+        if untested_rules[*other] {
+            return false;
+        }
+
+        // A risk of stale reads or an unknown loss counts against a row, even if its runs show none.
+        let adds_risk = (row.allows_stale_reads && !own.allows_stale_reads)
+            || (row.has_unknown_loss() && !own.has_unknown_loss());
+        let is_clean = row.flagged + row.inconclusive == 0;
+        (untested_rules[index] && is_clean) || (harms.is_beaten(index, *other) && !adds_risk)
     };
     let better = (0..case.len()).filter(is_better);
 
@@ -195,7 +208,7 @@ fn standing(
         case: variant.case.clone(),
         choice: variant.choice.clone(),
         beaten_by: better.map(|other| case[other].choice.clone()).collect(),
-        is_hand_over_untested: harms.met_requests(index) == Some(0),
+        is_hand_over_untested: untested_rules[index] || harms.met_requests(index) == Some(0),
     }
 }
 

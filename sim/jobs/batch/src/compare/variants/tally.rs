@@ -21,11 +21,12 @@ use rebound_trial::paired::is_conclusive;
 pub(in crate::compare) const MIN_SEEDS: u64 = 5;
 
 /// The metrics that are zero in a run without a certain harm. Each run thus has a verdict on it.
-const HARM_COUNTS: [Metric; 7] = [
+const HARM_COUNTS: [Metric; 8] = [
     Metric::FlaggedClients,
     Metric::Bounces,
     Metric::Failed,
     Metric::LostWrites,
+    Metric::WritesAtRisk,
     Metric::TwoPrimaries,
     Metric::StaleReads,
     Metric::DuplicateWrites,

@@ -36,9 +36,9 @@ use crate::sinks::harm::{HarmSink, TracedHarm};
 pub enum Metric {
     /// 1 if the run was flagged, otherwise 0.
     Flagged,
-    /// Clients that followed more consecutive redirects than the `bounce` check allows.
+    /// Clients that received more consecutive redirects than the `bounce` check allows.
     FlaggedClients,
-    /// Redirects that were followed.
+    /// Redirects that commands received.
     Hops,
     /// Redirects to a node that had already redirected the command, or from a node to itself.
     Bounces,
@@ -67,6 +67,8 @@ pub enum Metric {
     /// 1 if a write was lost, otherwise 0.
     #[strum(serialize = "runs-with-lost-writes")]
     LostWriteRuns,
+    /// Acknowledged writes that a node lacks which may yet become the only primary.
+    WritesAtRisk,
     /// Findings of `two-primaries`.
     TwoPrimaries,
     /// 1 if there was a finding of `two-primaries`, otherwise 0.
@@ -131,6 +133,7 @@ impl Metric {
             Metric::LongestPostponement => "longest postponement",
             Metric::LostWrites => "lost writes",
             Metric::LostWriteRuns => "runs with lost writes",
+            Metric::WritesAtRisk => "writes at risk",
             Metric::TwoPrimaries => "two primaries",
             Metric::TwoPrimariesRuns => "runs with two primaries",
             Metric::StaleReads => "stale reads",
@@ -163,6 +166,7 @@ impl Metric {
             | Metric::Unfinished
             | Metric::Postponed
             | Metric::LostWrites
+            | Metric::WritesAtRisk
             | Metric::TwoPrimaries
             | Metric::StaleReads
             | Metric::DuplicateWrites
@@ -231,6 +235,7 @@ impl MetricsSink {
             Metric::LongestPostponement => self.postponed.longest.as_nanos(),
             Metric::LostWrites => report.writes.lost,
             Metric::LostWriteRuns => u64::from(report.writes.lost > 0),
+            Metric::WritesAtRisk => traced.record.writes_at_risk,
             Metric::TwoPrimaries => found(CheckId::TwoPrimaries),
             Metric::TwoPrimariesRuns => u64::from(found(CheckId::TwoPrimaries) > 0),
             Metric::StaleReads => traced.stale_reads(),

@@ -155,7 +155,7 @@ impl ServerSideClientConnection {
             command: request.command.kind(),
             verdict,
             belief: replication,
-            is_ruled: false,
+            rule_use: None,
         }
     }
 

@@ -306,6 +306,7 @@ fn owners_of_redirect_chains() {
         &[(1, A, assigns), (1, A, opens), (10, A, Demoted(B))],
     );
     let to_itself = [TrackedRedirect {
+        is_followed: true,
         at: at(5),
         from: A,
         to: AddressBook::of(A),

@@ -102,7 +102,7 @@ fn a_refusal_excuses_the_client_that_retried() {
         command: CommandKind::Set,
         verdict: GateVerdict::Rejected(Gate::MinReplicas, ErrorKind::NoReplicas),
         belief: ReplicationStatus::default(),
-        is_ruled: false,
+        rule_use: None,
     };
     let owner_of_wait =
         |history: &ServiceHistory| history.owner_of_wait(&request(Rejected, A, 10..30), true);

@@ -1,19 +1,18 @@
 //! Finds the server version, rule or proposed fix with which a failure appears or disappears.
 
+mod report;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use itertools::Itertools;
-use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{
-    CheckId, FindingIdentity, FindingSignature, Harm, Recurrence, RunReport, Verdict,
+    CheckId, ClientGroupTally, FindingIdentity, Harm, Recurrence, RunReport, SweepIdentity,
+    SweepTally,
 };
-use rebound_sim::scenario::{FormerDefaults, Plan};
+use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Behaviour, Remedy, VersionRuleAccessor};
 use rebound_sim::world::ScenarioRunner;
-use rebound_trial::comparison::{FigurePair, HarmFigures, PairedHarm, replacement};
-use rebound_trial::paired::{EvidenceGap, added_gap, evidence_gaps};
-use schemars::JsonSchema;
-use serde::Serialize;
 
 use crate::error::Error;
 use crate::observer::{Interruption, unless_stopped};
@@ -21,11 +20,20 @@ use crate::own_versions::OwnVersions;
 use crate::panics::try_run;
 use crate::pool::{Pool, ResultOrder, StopFlag, break_if};
 use crate::sample::SampleBudget;
+use crate::scenario_traits::ScenarioTraits;
 use crate::seeds::Seeds;
 use crate::selected_finding::select_finding;
+use report::BisectedRun;
+
+pub use report::{
+    BisectReport, BisectedRuleEffect, BisectedVersion, BisectedVersionPair, VersionFindingRate,
+};
 
 /// The seeds that each behaviour runs by default.
 const BLOCK_SEEDS: u64 = 20;
+
+/// A row that would be called a fix gets the sample of one row among this many, a tenth of a sweep's.
+const ROWS_OF_CONFIRMATION: usize = 100;
 
 /// The options of [`bisect`].
 #[derive(Clone, Debug)]
@@ -55,218 +63,6 @@ impl BisectOptions {
     }
 }
 
-/// The versions, rules and remedies that fix or introduce a finding: `rebound bisect --format
-/// json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct BisectReport {
-    /// Always `rebound.bisect/1`.
-    pub schema: String,
-    /// The scenario's name.
-    pub scenario: String,
-    /// The values that the scenario has taken from the defaults of format 1. Missing if there are none.
-    #[serde(default, skip_serializing_if = "FormerDefaults::is_empty")]
-    pub former_defaults: FormerDefaults,
-    /// The starting behaviour, and how many of its runs have the finding.
-    pub under: VersionFindingRate,
-    /// The number of seeds run under each behaviour.
-    pub seeds: u64,
-    /// Those seeds.
-    #[serde(skip)]
-    pub seed_range: Seeds,
-    /// The finding's signature. Missing if no run has a finding.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub same: Option<FindingSignature>,
-    /// The result for each server version, oldest first.
-    pub versions: Vec<VersionFindingRate>,
-    /// The pairs of adjacent versions of which only one has the finding. Those with a cure come first.
-    pub turns: Vec<BisectedVersionPair>,
-    /// The result for the starting behaviour with each applicable remedy added on its own.
-    pub remedies: Vec<VersionFindingRate>,
-    /// Each behaviour that was tried, in that order.
-    pub tried: Vec<BisectedVersion>,
-    /// The processes whose version is not that of each row. Missing if there are none.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub own_versions: Option<OwnVersions>,
-    /// True if the bisection was stopped, so that seeds or rows may be missing. Otherwise missing.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub stopped: bool,
-}
-
-impl BisectReport {
-    /// Returns the runs of a behaviour.
-    ///
-    /// # Panics
-    /// If the report does not name `version`.
-    pub fn runs_of(&self, version: &str) -> &BisectedVersion {
-        let runs = self.tried.iter().find(|runs| runs.version == version);
-        runs.expect("each behaviour of the report was tried")
-    }
-}
-
-/// The runs of one behaviour.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct BisectedVersion {
-    /// Its name. A version with one rule of another has one such as `8.0.1 with capa of 7.2.7`.
-    #[serde(rename = "behaviour")]
-    pub version: String,
-    /// The number of runs that have the finding.
-    pub runs: u64,
-    /// The number that have its cause only with another owner, harm or order of redirects.
-    pub altered: u64,
-    /// The number of runs that were inconclusive, or that lack the finding but also a step's effect.
-    pub inconclusive: u64,
-    /// If no run has the finding: the clear changes of harm, compared with an affected version.
-    pub harm_changes: Vec<HarmChange>,
-    /// The regression in `harm_changes` that is at least as severe as the finding's harm, or null.
-    pub replaced_by: Option<HarmChange>,
-    /// The command that repeats the runs.
-    pub command: String,
-}
-
-/// The part of a run that a bisection keeps.
-struct BisectedRun {
-    recurrence: Recurrence,
-    is_inconclusive: bool,
-    gaps: Vec<EvidenceGap>,
-    figures: Option<HarmFigures>,
-}
-
-impl BisectedRun {
-    fn of(report: &RunReport, finding: Option<&FindingIdentity>) -> BisectedRun {
-        BisectedRun {
-            recurrence: finding.map_or(Recurrence::Gone, |finding| finding.recurrence_in(report)),
-            is_inconclusive: report.verdict == Verdict::Inconclusive,
-            gaps: evidence_gaps(report),
-            figures: report.harm.as_ref().map(HarmFigures::of),
-        }
-    }
-}
-
-impl BisectedVersion {
-    /// Compares the `runs` of a version with those of an `affected` one, whose finding is behind
-    /// `harm`.
-    fn new(
-        options: &BisectOptions,
-        version: &Behaviour,
-        runs: &[BisectedRun],
-        affected: &[BisectedRun],
-        harm: Harm,
-    ) -> BisectedVersion {
-        let scenario = options.plan.arguments();
-        let seeds = &options.seeds;
-        let mut row = BisectedVersion {
-            version: version.name.to_owned(),
-            runs: 0,
-            altered: 0,
-            inconclusive: 0,
-            harm_changes: Vec::new(),
-            replaced_by: None,
-            command: format!(
-                "rebound sweep {scenario} --seeds {seeds} {}",
-                version.options()
-            ),
-        };
-
-        let mut pairs = PairedHarm::default();
-        for (before, after) in affected.iter().zip(runs) {
-            let is_judged =
-                !after.is_inconclusive && added_gap(&before.gaps, &after.gaps).is_none();
-            match after.recurrence {
-                Recurrence::Same => row.runs += 1,
-                Recurrence::Altered => row.altered += 1,
-                Recurrence::Gone => row.inconclusive += u64::from(!is_judged),
-            }
-            if is_judged && let Some((old, new)) = before.figures.clone().zip(after.figures.clone())
-            {
-                pairs.0.push(FigurePair::of_seed(old, new));
-            }
-        }
-
-        if row.lacks_finding() {
-            row.harm_changes = pairs.changes();
-            row.replaced_by = replacement(&row.harm_changes, harm);
-        }
-        row
-    }
-
-    /// Returns whether the runs rule the finding out. One that has its cause in another form does
-    /// not, and nor does one in which the failover did not happen.
-    pub(crate) fn lacks_finding(&self) -> bool {
-        self.runs + self.altered + self.inconclusive == 0
-    }
-
-    /// Returns whether the finding is gone, and no worse harm has come.
-    pub fn is_cured(&self) -> bool {
-        self.lacks_finding() && self.replaced_by.is_none()
-    }
-
-    /// Returns whether the runs show neither the finding nor its absence.
-    pub fn is_not_judged(&self) -> bool {
-        self.runs + self.altered == 0 && self.inconclusive > 0
-    }
-
-    fn rate(&self) -> VersionFindingRate {
-        VersionFindingRate {
-            version: self.version.clone(),
-            runs: self.runs,
-            inconclusive: self.inconclusive,
-        }
-    }
-}
-
-/// The frequency of a finding under one behaviour.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct VersionFindingRate {
-    /// The behaviour's name.
-    #[serde(rename = "behaviour")]
-    pub version: String,
-    /// The number of runs that have the finding.
-    pub runs: u64,
-    /// The number of inconclusive runs.
-    pub inconclusive: u64,
-}
-
-/// Two adjacent versions of which only one has the finding.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct BisectedVersionPair {
-    /// The version that has the finding.
-    pub with: String,
-    /// The version that does not.
-    pub without: String,
-    /// The rules in which they differ.
-    pub rules: Vec<BisectedRuleEffect>,
-}
-
-impl BisectedVersionPair {
-    /// Returns the names of the affected version with the other's `rule`, and of the reverse.
-    pub fn swapped_names(&self, rule: &BisectedRuleEffect) -> [String; 2] {
-        [(&self.with, &self.without), (&self.without, &self.with)]
-            .map(|(own, donor)| VersionRuleAccessor::mixed_name(own, &rule.rule, donor))
-    }
-}
-
-/// The effect of swapping one rule between two adjacent versions.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct BisectedRuleEffect {
-    /// The rule's name, such as `while_in_progress`.
-    pub rule: String,
-    /// The rule's value in the version that has the finding.
-    pub with: String,
-    /// The rule's value in the other version.
-    pub without: String,
-    /// The number of runs with the finding when the affected version adopts the other's rule. The
-    /// row in `tried` says whether that fixes it.
-    pub runs_cured: u64,
-    /// The number of runs with the finding when the unaffected version adopts this rule. More than
-    /// zero means that the rule introduces it.
-    pub runs_broken: u64,
-}
-
 /// Looks for the finding under each version, each rule between neighbours, and each remedy.
 /// A rule is one point in which modelled versions differ. A remedy is a proposed change to one.
 ///
@@ -274,7 +70,12 @@ pub struct BisectedRuleEffect {
 /// If the model panics.
 pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let (seeds, finding, start) = run_start(options, &pool)?;
+    let mut search = SweepTally::default();
+    let (seeds, finding, start) = run_start(options, &pool, &mut search)?;
+    let searched = options.seeds.0.start..seeds.0.end;
+
+    // A block of Rebound's choice, or a few seeds, cannot show that a change is a fix.
+    let has_sample = !options.narrows_seeds && seeds.count() >= BLOCK_SEEDS;
     let options = &BisectOptions {
         seeds,
         ..options.clone()
@@ -284,7 +85,14 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         Some(finding) => finding.signature.check.description().harm,
         None => Harm::Unnoticed,
     };
-    let under = BisectedVersion::new(options, options.version, &start, &start, harm);
+    let under = BisectedVersion::new(
+        &options.plan,
+        &options.seeds,
+        options.version,
+        &start,
+        &start,
+        harm,
+    );
 
     let mut report = BisectReport {
         schema: "rebound.bisect/1".to_owned(),
@@ -293,6 +101,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         under: under.rate(),
         seeds: options.seeds.count(),
         seed_range: options.seeds.clone(),
+        search: search.report(SweepIdentity::of(&options.plan, options.version, searched)),
         same: finding.as_ref().map(|finding| finding.signature.clone()),
         versions: Vec::new(),
         turns: Vec::new(),
@@ -311,13 +120,18 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         finding,
         harm,
         tried: report.tried,
+        sample: (!has_sample && options.plan.choices.is_none()).then(|| wider_sample(options)),
+        affected_samples: BTreeMap::new(),
     };
     let versions: Vec<&Behaviour> = (options.version.base.lineage())
         .filter_map(|base| Behaviour::named(base.name()))
         .collect();
     let rows = bisection.try_all(&versions, &start)?;
-    report.versions = rows.iter().map(BisectedVersion::rate).collect();
     report.turns = bisection.find_boundaries(&versions, &rows, &start)?;
+    report.versions = rows
+        .iter()
+        .map(|row| bisection.latest(row).rate())
+        .collect();
     report.remedies = bisection.try_remedies(&start)?;
 
     let rows = [&[options.version], &versions[..]].concat();
@@ -328,10 +142,19 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     Ok(report)
 }
 
+/// Returns the seeds that confirm a fix. They begin with those of the bisection.
+fn wider_sample(options: &BisectOptions) -> Seeds {
+    let budget = SampleBudget::new(ROWS_OF_CONFIRMATION, BLOCK_SEEDS);
+    let count = budget.seeds([(&options.plan, options.version)]).count();
+    let first = options.seeds.0.start;
+    Seeds(first..first.saturating_add(count))
+}
+
 /// Runs the starting behaviour. Returns the seeds to bisect, their first finding, and their runs.
 fn run_start(
     options: &BisectOptions,
     pool: &Pool,
+    search: &mut SweepTally,
 ) -> Result<(Seeds, Option<FindingIdentity>, Vec<BisectedRun>), Error> {
     let all = &options.seeds.0;
     let block_size = if options.narrows_seeds {
@@ -344,7 +167,7 @@ fn run_start(
     let mut without_finding = Vec::new();
     for first in all.clone().step_by(block_size.max(1) as usize) {
         let block = Seeds(first..all.end.min(first.saturating_add(block_size)));
-        let (finding, runs) = find_first(options, block, pool)?;
+        let (finding, runs) = find_first(options, block, pool, search)?;
         if finding.is_some() {
             return Ok((seeds_from(first, &runs), finding, runs));
         }
@@ -366,17 +189,22 @@ fn find_first(
     options: &BisectOptions,
     seeds: Seeds,
     pool: &Pool,
+    search: &mut SweepTally,
 ) -> Result<(Option<FindingIdentity>, Vec<BisectedRun>), Error> {
     let runner = || ScenarioRunner::new(Arc::clone(&options.plan), options.version);
     let work = |runner: &mut ScenarioRunner, seed, _: &StopFlag| {
-        try_run(&options.plan, options.version, runner, seed).into()
+        let report = try_run(&options.plan, options.version, runner, seed);
+        let run = report.map(|report| (seed, report, runner.groups().to_vec()));
+        run.into()
     };
 
     let mut identity = None;
     let mut runs = Vec::new();
     // Runs arrive in seed order, so the first finding does not depend on the threads.
-    let collect = |reports: Vec<RunReport>| {
-        for report in reports {
+    let collect = |finished: Vec<(u64, RunReport, Vec<ClientGroupTally>)>| {
+        for (seed, report, groups) in finished {
+            search.add(seed, &report);
+            search.add_groups(&groups);
             if identity.is_none() {
                 let finding = select_finding(&report, options.check).ok();
                 identity = finding.map(FindingIdentity::of);
@@ -397,9 +225,77 @@ struct Bisection<'a> {
     /// The harm that the finding is behind.
     harm: Harm,
     tried: Vec<BisectedVersion>,
+    /// The seeds that confirm a fix, unless those of the bisection suffice.
+    sample: Option<Seeds>,
+    /// The runs of those seeds, by the name of the affected version.
+    affected_samples: BTreeMap<&'static str, Vec<BisectedRun>>,
 }
 
 impl Bisection<'_> {
+    /// Returns the row as it stands after any confirmation.
+    fn latest<'r>(&'r self, row: &'r BisectedVersion) -> &'r BisectedVersion {
+        let mut tried = self.tried.iter();
+        tried
+            .find(|known| known.version == row.version)
+            .unwrap_or(row)
+    }
+
+    fn run_sample(
+        &self,
+        version: &'static Behaviour,
+        seeds: &Seeds,
+    ) -> Result<Vec<BisectedRun>, Error> {
+        let plan = &self.options.plan;
+        let runner = || ScenarioRunner::new(Arc::clone(plan), version);
+        let work = |runner: &mut ScenarioRunner, seed, _: &StopFlag| {
+            let report = try_run(plan, version, runner, seed);
+            let run = report.map(|report| BisectedRun::of(&report, Some(&self.finding)));
+            run.into()
+        };
+
+        let mut runs = Vec::new();
+        let collect = |finished: Vec<BisectedRun>| {
+            runs.extend(finished);
+            break_if(self.options.interruption.is_requested())
+        };
+        self.pool.run(seeds.0.clone(), runner, work, collect)?;
+        Ok(runs)
+    }
+
+    /// Judges a `row` that seems to be a fix again, on the wider sample. Its `version` is compared
+    /// with the `affected` one.
+    fn confirm(
+        &mut self,
+        row: &BisectedVersion,
+        version: &'static Behaviour,
+        affected: &'static Behaviour,
+    ) -> Result<BisectedVersion, Error> {
+        let row = self.latest(row);
+        let is_due = |seeds: &Seeds| row.is_cured() && row.seeds < seeds.count();
+        let Some(seeds) = self.sample.clone().filter(is_due) else {
+            return Ok(row.clone());
+        };
+
+        if !self.affected_samples.contains_key(affected.name) {
+            let runs = self.run_sample(affected, &seeds)?;
+            self.affected_samples.insert(affected.name, runs);
+        }
+        let before = &self.affected_samples[affected.name];
+        let runs = self.run_sample(version, &seeds)?;
+
+        let plan = &self.options.plan;
+        let mut row = BisectedVersion::new(plan, &seeds, version, &runs, before, self.harm);
+        // An interruption leaves the remaining seeds undecided.
+        row.inconclusive += seeds.count() - runs.len().min(before.len()) as u64;
+
+        for known in &mut self.tried {
+            if known.version == row.version {
+                known.clone_from(&row);
+            }
+        }
+        Ok(row)
+    }
+
     fn run(&self, version: &'static Behaviour) -> Result<Vec<BisectedRun>, Error> {
         let plan = &self.options.plan;
         let mut runner = ScenarioRunner::new(Arc::clone(plan), version);
@@ -420,9 +316,9 @@ impl Bisection<'_> {
     ) -> Result<Vec<BisectedVersion>, Error> {
         let rows = self.pool.map(versions, |version| {
             let runs = unless_stopped(self.run(version))?;
-            Ok(runs.map(|runs| {
-                BisectedVersion::new(self.options, version, &runs, affected, self.harm)
-            }))
+            let BisectOptions { plan, seeds, .. } = self.options;
+            Ok(runs
+                .map(|runs| BisectedVersion::new(plan, seeds, version, &runs, affected, self.harm)))
         })?;
         let rows: Vec<BisectedVersion> = rows.into_iter().while_some().collect();
 
@@ -494,7 +390,7 @@ impl Bisection<'_> {
             let swapped: Vec<&Behaviour> = (rules.iter())
                 .flat_map(|rule| [rule.swap_in(with, without), rule.swap_in(without, with)])
                 .collect();
-            let tried = if with.name == self.options.version.name {
+            let mut tried = if with.name == self.options.version.name {
                 self.try_all(&swapped, start)?
             } else {
                 let affected = unless_stopped(self.run(with))?;
@@ -502,6 +398,11 @@ impl Bisection<'_> {
             };
             if tried.len() < swapped.len() {
                 break;
+            }
+
+            let unaffected = self.confirm(unaffected, without, with)?;
+            for (row, version) in tried.iter_mut().zip(&swapped).step_by(2) {
+                *row = self.confirm(row, version, with)?;
             }
 
             let rules = rules.iter().zip(tried.chunks_exact(2));
@@ -529,10 +430,16 @@ impl Bisection<'_> {
     fn try_remedies(&mut self, start: &[BisectedRun]) -> Result<Vec<VersionFindingRate>, Error> {
         let own = self.options.version;
         let name = |remedy: &Remedy| format!("{}+{}", own.name, remedy.name());
+        let traits = ScenarioTraits::of(&self.options.plan);
         let with: Vec<&Behaviour> = (own.compatible_remedies().iter())
+            .filter(|remedy| traits.can_use(**remedy))
             .filter_map(|remedy| Behaviour::named(&name(remedy)))
             .collect();
-        let rows = self.try_all(&with, start)?;
-        Ok(rows.iter().map(BisectedVersion::rate).collect())
+
+        let mut rates = Vec::new();
+        for (row, version) in self.try_all(&with, start)?.iter().zip(with) {
+            rates.push(self.confirm(row, version, own)?.rate());
+        }
+        Ok(rates)
     }
 }
