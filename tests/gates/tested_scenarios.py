@@ -42,7 +42,8 @@ def hand_over(dice: random.Random) -> Json:
 
 
 def bouncing_hand_over(dice: random.Random) -> Json:
-    scenario = hand_over(dice) | {"version": "8.0.0-rc1"}
+    scenario = hand_over(dice)
+    scenario["version"] = "8.0.0-rc1"
     scenario["network"]["paths"][0]["latency"] = "40ms"
     return scenario
 

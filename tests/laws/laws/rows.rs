@@ -39,6 +39,7 @@ struct Bisection {
 struct TriedVersion {
     #[serde(rename = "behaviour")]
     version: String,
+    seeds: u64,
     runs: u64,
     altered: u64,
     inconclusive: u64,
@@ -59,7 +60,6 @@ struct OwnVersion {
 struct BisectedRow {
     #[serde(rename = "behaviour")]
     version: String,
-    seeds: u64,
     runs: u64,
     inconclusive: u64,
 }
@@ -133,14 +133,10 @@ fn judge_bisection(case: &Case, judgements: &mut Judgements) -> Result<(), Comma
         if !case.has_turn(index, 5) {
             continue;
         }
-        let line = sweep_line(case, &row.version, row.seeds);
+        let tried = bisection.tried.iter().find(|it| it.version == row.version);
+        let line = sweep_line(case, &row.version, tried.map_or(SEEDS, |it| it.seeds));
         let sweep: Sweep = case.folder.json(&line)?;
-        let altered = bisection
-            .tried
-            .iter()
-            .find(|tried| tried.version == row.version)
-            .map(|tried| tried.altered);
-        let counts = [row.runs, altered.unwrap_or(0), row.inconclusive];
+        let counts = [row.runs, tried.map_or(0, |it| it.altered), row.inconclusive];
         judgements.add(topic, agrees(&line, &sweep, &bisection.same, counts));
     }
 

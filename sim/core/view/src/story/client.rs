@@ -53,6 +53,14 @@ pub(super) fn append_event(client: ClientId, event: ClientEvent, text: &mut Desc
     }
 }
 
+fn verb_for_redirect(is_followed: bool) -> &'static str {
+    if is_followed {
+        "follows "
+    } else {
+        "does not follow "
+    }
+}
+
 /// The sentence after the client's name.
 impl Describe for ClientEvent {
     fn append_to(self, text: &mut DescriptionBuffer<'_>) {
@@ -103,12 +111,7 @@ impl Describe for ClientEvent {
             } => {
                 let from = names.quoted_node(from);
                 let to = &*names.listener(to);
-                let verb = if is_followed {
-                    "follows "
-                } else {
-                    "does not follow "
-                };
-                append!(text, verb);
+                append!(text, verb_for_redirect(is_followed));
                 if via.slot().is_some() {
                     append!(text, via, ", ");
                 }

@@ -391,10 +391,12 @@ impl RegressionTask {
 
         let sample = sample.report(SweepIdentity::of(&self.plan, self.version, 0..finished));
         let untested = untested_parts(&self.plan, expectation, &sample);
-        let outcome = match tally.outcome() {
-            _ if finished < seeds => tally.outcome_so_far(),
-            CheckOutcome::Passed if !untested.is_empty() => CheckOutcome::NotJudged,
-            outcome => outcome,
+        let outcome = if finished < seeds {
+            tally.outcome_so_far()
+        } else if tally.outcome() == CheckOutcome::Passed && !untested.is_empty() {
+            CheckOutcome::NotJudged
+        } else {
+            tally.outcome()
         };
         // With `fail_on`, the seed to replay is the first that it does not excuse.
         let violating_seed = if outcome == CheckOutcome::Failed {
