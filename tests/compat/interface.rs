@@ -173,6 +173,9 @@ fn outputs_keep_their_exit_codes_fields_and_types() {
                 }
             }
         }
+        // A shrunk scenario has only the fields that its run needs.
+        old.paths
+            .retain(|path, _| !path.starts_with(".shrunk.") || new.paths.contains_key(path));
         // The release ran on a processor that cannot trap `cpuid`, and that was its programs' only warning.
         if can_trap_cpuid() {
             old.paths

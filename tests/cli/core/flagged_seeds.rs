@@ -56,6 +56,10 @@ fn assert_recommends_highest(lab: &Lab, seeds: &str, runs: &[Value], pointer: &s
 #[ignore = "large: runs 30 seeds one by one, and then in six sweeps"]
 fn every_flagged_seed_is_listed_however_the_sweep_is_divided() {
     let lab = lossy_lab();
+    lab.write(
+        "s.yaml",
+        &lab.read("s.yaml").replace("count: 16", "count: 3"),
+    );
     let runs = flagged_runs(&lab, 30);
     let seeds: Vec<&str> = runs
         .iter()

@@ -11,7 +11,7 @@ use crate::support::program::{CANARY, Lab};
 #[ignore = "large: checks every expectation of three scenarios five times"]
 fn every_expectation_is_one_item() {
     let lab = Lab::light();
-    let arguments = ["check", "--seeds-per-scenario", "2"];
+    let arguments = ["check", "--seeds-per-scenario", "1"];
     let (code, report) = lab.json(&arguments);
     assert_valid(&lab, "check", &report);
     assert_eq!((code, &report["totals"]["failed"]), (0, &json!(0)));

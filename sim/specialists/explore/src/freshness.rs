@@ -7,16 +7,8 @@ use rebound_sim::client::{ClientEvent, CommandOutcome, ReadResult};
 use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{CommandKind, StoredValue};
 
+use crate::state::ValueSet;
 use crate::transition::TransitionExecutor;
-
-/// Some values of the key.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct ValueSet {
-    /// A bit for the value of each write.
-    writes: u64,
-    /// True if it has the absence with which the key starts.
-    has_absence: bool,
-}
 
 impl TransitionExecutor<'_> {
     /// Updates the overwritten values for a client's event, and records a stale read.

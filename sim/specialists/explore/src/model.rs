@@ -10,11 +10,11 @@ use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{NodeId, Server, WriteId};
 use stateright::{Model, Property};
 
-use crate::freshness::ValueSet;
 use crate::interned::Interned;
 use crate::scenario::{MAX_WRITES, START_TIME, UntimedScenario};
 use crate::state::{
     ExploredClientState, ExploredNodeState, FaultBudget, ModelCheckerState, ServerWithConfig,
+    ValueSet,
 };
 use crate::step::SearchStep;
 use crate::transition::{ExploredNetworkEvent, TransitionBuffers, TransitionExecutor};

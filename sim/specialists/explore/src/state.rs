@@ -8,10 +8,18 @@ use rebound_sim::client::{Client, ConnSlot};
 use rebound_sim::valkey::{Config, RdbSnapshotStore, Server, WriteId};
 use xxhash_rust::xxh3::Xxh3Default;
 
-use crate::freshness::ValueSet;
 use crate::interned::{InternTable, Interned};
 use crate::violations::ViolatedChecks;
 use crate::wire::{ExploredConnection, ExploredConnectionState};
+
+/// Some values of the key.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct ValueSet {
+    /// A bit for the value of each write.
+    pub writes: u64,
+    /// True if it has the absence with which the key starts.
+    pub has_absence: bool,
+}
 
 /// The intern tables for all components of a state.
 #[derive(Default)]

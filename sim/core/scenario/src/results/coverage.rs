@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use rebound_server::text::quoted;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::{EnumCount, VariantArray};
 
 use super::check_coverage::CheckCoverage;
+use crate::scenario::rule_line::RuleLineCoverage;
 
 /// The steps, failovers, requests, lines of a rule and checks of one or more runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -129,25 +129,6 @@ impl GroupCoverage {
             &mut self.keyless,
         ]
     }
-}
-
-/// A line of a stated rule.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RuleLineCoverage {
-    /// The cases that it selects, such as `hand-over writes`.
-    pub case: String,
-    /// Its action, such as `hold 200ms then serve`.
-    pub action: String,
-    /// The requests to which it applied.
-    pub requests: u64,
-    /// The requests whose hold reached its limit, so that the action after `then` applied. Missing
-    /// if the line has no `then`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub then: Option<u64>,
-    /// True if it need not run: it restates the version, for commands that no client sends.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_idle: bool,
 }
 
 impl RunCoverage {
@@ -276,20 +257,6 @@ impl RunCoverage {
 fn add_requests(requests: &mut RequestsByPhase, more: &RequestsByPhase) {
     for (phase, count) in more {
         *requests.entry(*phase).or_default() += count;
-    }
-}
-
-impl RuleLineCoverage {
-    /// Returns the line in quotes.
-    pub fn name(&self) -> String {
-        format!("\"{}: {}\"", self.case, self.action)
-    }
-
-    /// Names the branch after `then`, as in `"then serve" of "hand-over"`.
-    pub fn name_of_branch(&self) -> String {
-        let branch = self.action.find("then").map(|start| &self.action[start..]);
-        let branch = quoted(branch.unwrap_or_default());
-        format!("{branch} of {}", self.name())
     }
 }
 

@@ -36,13 +36,12 @@ pub use crate::scenario::check_config::{
     StuckClientCheckConfig, ThunderingHerdCheckConfig, TwoPrimariesCheckConfig,
 };
 pub use crate::scenario::check_id::{CheckClass, CheckDescription, CheckEvidence, CheckId, Harm};
+pub use crate::scenario::rule_line::RuleLineCoverage;
 pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};
 pub use check::{CheckOutcome, ScenarioTestKind, ScenarioTestResult, ScenarioTestTotals};
 pub use check_coverage::CheckCoverage;
 pub use choices::RecordedRandomChoices;
-pub use coverage::{
-    FailoverPhase, GroupCoverage, RequestsByPhase, RuleLineCoverage, RunCoverage, StepCoverage,
-};
+pub use coverage::{FailoverPhase, GroupCoverage, RequestsByPhase, RunCoverage, StepCoverage};
 pub use detail::{
     FlaggedCleanContrast, HeatMapRow, HistogramBucket, LogScaleHistogram,
     MetricHistogramsByVerdict, RedirectHeatMap, RedirectHeatMapTally, RunBins, SweepDetailReport,

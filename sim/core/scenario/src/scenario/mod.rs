@@ -47,6 +47,7 @@ mod replay_command;
 pub mod request;
 mod reshard;
 mod resolve;
+pub(crate) mod rule_line;
 mod schema;
 mod server_expectation;
 mod shards;

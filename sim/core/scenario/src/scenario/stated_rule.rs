@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::error::FieldError;
 use super::format::ScenarioFile;
 use super::plan::{ClientGroup, Plan};
-use crate::results::RuleLineCoverage;
+use super::rule_line::RuleLineCoverage;
 
 /// The value of `rule` that leaves every case to the version.
 const NO_RULE: &str = "none";
