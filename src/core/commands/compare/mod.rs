@@ -282,7 +282,7 @@ fn warnings_of(
     let untested = scenario.versions.iter().flat_map(|column| {
         let is_flagged = column.verdicts.flagged > 0;
         let records = column.coverage.iter();
-        let parts = records.flat_map(move |it| coverage::untested_parts(it, is_flagged));
+        let parts = records.flat_map(move |record| coverage::untested_parts(record, is_flagged));
         parts.map(|sentence| format!("Under {}: {sentence}", column.version))
     });
     let of_scenario = warnings::of_scenario(plan, versions);

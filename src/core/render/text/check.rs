@@ -225,7 +225,11 @@ pub fn caveats(view: ReportView, report: &CheckReport) -> Document {
     let of_items = report.items.iter().flat_map(|item| &item.caveats);
     for text in of_items.unique() {
         let mut versions: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-        for item in report.items.iter().filter(|it| it.caveats.contains(text)) {
+        for item in report
+            .items
+            .iter()
+            .filter(|item| item.caveats.contains(text))
+        {
             versions
                 .entry(&item.scenario)
                 .or_default()

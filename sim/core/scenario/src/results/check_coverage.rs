@@ -71,12 +71,10 @@ impl CheckCoverage {
         let is_changed = |limit: &&Limit| (limit.value)(config) != (limit.value)(&defaults);
         let changed = LIMITS.iter().filter(is_changed);
         let limits = changed.map(|limit| (limit.name.to_owned(), (limit.value)(config)));
-        let is_turned_off =
-            |check: &CheckId| defaults.is_enabled(*check) && !config.is_enabled(*check);
 
         CheckCoverage {
             on,
-            off: CheckId::ALL.into_iter().filter(is_turned_off).collect(),
+            off: config.turned_off(),
             limits: limits.collect(),
             ignored_errors: config.error_surfaced.ignore.iter().cloned().collect(),
         }
@@ -122,7 +120,9 @@ mod tests {
 
     fn coverage(config: serde_json::Value) -> CheckCoverage {
         let config: ChecksConfig = serde_json::from_value(config).unwrap();
-        let on = CheckId::ALL.into_iter().filter(|it| config.is_enabled(*it));
+        let on = CheckId::ALL
+            .into_iter()
+            .filter(|check| config.is_enabled(*check));
         CheckCoverage::new(on.collect(), &config)
     }
 

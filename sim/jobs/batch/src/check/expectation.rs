@@ -32,7 +32,8 @@ pub(super) fn untested_parts(
         parts.extend(coverage.describe_untested_rule());
     }
 
-    for check in expectation.never.iter().filter(|it| !plan.has_check(**it)) {
+    let is_off = |check: &&CheckId| !plan.has_check(**check);
+    for check in expectation.never.iter().filter(is_off) {
         parts.push(format!(
             "`never` has {}, but that check is off.",
             check.name()

@@ -89,10 +89,8 @@ fn complete_entry(
     // A schedule takes hundreds of runs to reduce, and its choices fit only one build.
     if !entry.has_real_software() {
         entry.schedule = find_schedule(&entry, item, seed, run)?;
-        if entry
-            .schedule
-            .as_ref()
-            .is_some_and(|it| !it.choices.is_empty())
+        if let Some(schedule) = &entry.schedule
+            && !schedule.choices.is_empty()
         {
             let nodes = item.plan.nodes.iter();
             entry.nodes = nodes.map(|node| node.name.clone()).collect();

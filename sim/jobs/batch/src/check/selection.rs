@@ -81,7 +81,7 @@ impl TaskSelection {
 
             let own = subject
                 .servers
-                .and_then(|it| expectation_of(expectations, it));
+                .and_then(|servers| expectation_of(expectations, servers));
             if own.is_some_and(|(_, expectation)| expectation.skip) {
                 selection.excuse(&plan.path);
             }

@@ -87,7 +87,12 @@ fn unmet_hand_overs(coverage: &RunCoverage) -> Option<String> {
 }
 
 fn checks_turned_off(coverage: &RunCoverage) -> Option<String> {
-    let names = coverage.checks.off.iter().map(|it| it.name()).join(", ");
+    let names = coverage
+        .checks
+        .off
+        .iter()
+        .map(|check| check.name())
+        .join(", ");
     (!names.is_empty()).then(|| format!("Checks turned off: {names}."))
 }
 

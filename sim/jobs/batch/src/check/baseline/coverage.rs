@@ -194,7 +194,9 @@ impl PartComparison {
             }
 
             let same_case = now.iter().find(|other| other.case == line.case);
-            if let Some((kept_runs, runs)) = line.then.zip(same_case.and_then(|it| it.then)) {
+            if let Some(kept_runs) = line.then
+                && let Some(runs) = same_case.and_then(|other| other.then)
+            {
                 self.add(kept_runs, runs, || line.name_of_branch());
             }
         }
@@ -210,7 +212,9 @@ fn missing_parts(kept: &RunCoverage, now: &RunCoverage) -> Vec<MissingPart> {
 
     let lacks_failover = parts.add(kept.failovers, now.failovers, || "a failover".to_owned());
     parts.add_steps(kept, now);
-    let [kept_redirects, redirects] = [kept, now].map(|it| it.migration_redirects.unwrap_or(0));
+
+    let kept_redirects = kept.migration_redirects.unwrap_or(0);
+    let redirects = now.migration_redirects.unwrap_or(0);
     parts.add(kept_redirects, redirects, || {
         "a request that meets the migration".to_owned()
     });
