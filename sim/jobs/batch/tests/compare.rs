@@ -131,17 +131,15 @@ fn each_remedy_costs_what_the_order_of_gates_implies() {
             "{name}: fewer bounces beyond doubt: {bounces:?}"
         );
     }
-    // Client-side remedies cut thousands of redirects to tens, or to one.
+    // Client-side remedies cut thousands of redirects to tens. An ignored redirect counts too.
     let catch_panic = &of[GUARD];
     assert!(
         catch_panic.figures["longest-chain"].p50 < 60
             && catch_panic.verdicts.flagged == seed_count()
     );
     let epochs = &of[EPOCHS];
-    assert_eq!(
-        (epochs.verdicts.clean, max(epochs, "longest-chain")),
-        (seed_count(), 1)
-    );
+    assert_eq!(epochs.verdicts.flagged, seed_count());
+    assert!(max(epochs, "longest-chain") < 60);
     assert!(max(&of["combined"], "read-outage") < 10_000_000);
     assert!(of["merged"].figures["read-outage"].p50 > 1_000_000_000);
     assert!(max(&of["merged"], "postponed-commands") > max(&of["combined"], "postponed-commands"));

@@ -24,6 +24,9 @@ const MAX_BYTES: u64 = 8 << 20;
 /// The number of lines in which a log is expected to show a timestamp.
 const OPENING_LINES: usize = 20;
 
+/// A longer first line is a whole document, such as a damaged report, and not a pasted error.
+const MAX_ERROR_BYTES: usize = 500;
+
 /// Returns the answer if `input` looks like a log.
 ///
 /// Call this only after the input was refused: pasted replies can resemble a log.
@@ -66,7 +69,9 @@ pub fn for_log(input: &Path) -> Option<String> {
 
     let has_timestamps = text.lines().take(OPENING_LINES).any(has_time_of_day);
     let first_line = text.lines().next().unwrap_or_default();
-    let is_pasted_error = !found.is_empty() && search::reports_failure(&words::split(first_line));
+    let is_pasted_error = !found.is_empty()
+        && first_line.len() <= MAX_ERROR_BYTES
+        && search::reports_failure(&words::split(first_line));
     let is_log = is_named_log || has_timestamps || matches.has_message || is_pasted_error;
     is_log.then(|| describe(&name, &found, size))
 }

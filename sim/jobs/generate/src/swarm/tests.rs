@@ -17,7 +17,7 @@ fn plans() -> Vec<Arc<Plan>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../scenarios");
     let files = std::fs::read_dir(&folder).expect("the scenarios");
     let files = files.map(|file| file.expect("a file").path());
-    let library = files.filter(|path| !path.ends_with("regressions.json"));
+    let library = files.filter(|path| path.is_file() && !path.ends_with("regressions.json"));
     let library = library.map(|path| load(&path).expect("a scenario"));
     let random = (0..200).map(|seed| plan_of(&crate::scenario(seed)));
     let plans: Vec<Arc<Plan>> = library.chain(random).map(Arc::new).collect();
