@@ -41,7 +41,7 @@ class Request:
         return [node for node, result in self.attempts if result in ("served", "unanswered")]
 
     def count_hops(self) -> int:
-        return sum(result == "redirected" for _, result in self.attempts[:-1])
+        return sum(result == "redirected" for _, result in self.attempts)
 
     def count_bounces(self) -> int:
         return max(self.count_hops() - 1, 0)

@@ -36,7 +36,14 @@ DRILL_MODES = {
 LONG_FAULTS = {"crash", "silent-host", "split-brain", "zone-loss", "lagging-replica"}
 # The findings that asynchronous replication allows in a drill. Their checks are off, because a
 # finding costs further runs.
-EXPECTED_FINDINGS = {"duplicate-write", "error-surfaced", "lost-write", "no-primary", "two-primaries"}
+EXPECTED_FINDINGS = {
+    "duplicate-write",
+    "error-surfaced",
+    "lost-write",
+    "no-primary",
+    "stale-read",
+    "two-primaries",
+}
 
 
 @dataclass(frozen=True, order=True)
