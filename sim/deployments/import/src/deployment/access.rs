@@ -126,9 +126,14 @@ fn is_acl_rule(rule: &str) -> bool {
 
 /// Adds a line to the list `key`, in place of an earlier one for the same user or command.
 pub(crate) fn add_line(server_config: &mut Map<String, Value>, key: &str, line: &str) {
-    let subject = |line: &str| line.split(' ').take(key.split(' ').count()).join(" ");
+    let subject = line.split(' ').take(key.split(' ').count()).join(" ");
+    let is_replaced = |earlier: &str| {
+        let rest = earlier.strip_prefix(&subject);
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
+    };
+
     if let Value::Array(lines) = server_config.entry(key).or_insert(json!([])) {
-        lines.retain(|earlier| earlier.as_str().map(subject) != Some(subject(line)));
+        lines.retain(|earlier| !earlier.as_str().is_some_and(is_replaced));
         lines.push(line.into());
     }
 }

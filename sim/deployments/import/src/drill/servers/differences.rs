@@ -1,5 +1,7 @@
 //! Compares one setting of two servers, and describes their difference without any secret.
 
+use std::collections::BTreeMap;
+
 use itertools::Itertools;
 use rebound_sim::scenario::setting_name;
 use rebound_trial::fitness::{KnownSetting, SuccessorValues};
@@ -102,23 +104,42 @@ fn shows_users(server: &ImportedSettings) -> bool {
     has_list || !server.has_hidden_users
 }
 
-/// Returns the ACL user `name`, unless `server` lacks it or the inputs do not show it.
-fn account(server: &ImportedSettings, name: &str) -> Option<AclUser> {
-    let mut users = entries(server, "user").into_iter();
-    let listed = users.find(|(user, _)| user == name && shows_users(server));
-    if let Some((_, mut rules)) = listed {
-        if server.value("acl-pubsub-default").as_deref() == Some("allchannels") {
-            rules.insert(0, "allchannels".to_owned());
+/// The ACL users of a server.
+struct Accounts<'a> {
+    server: &'a ImportedSettings,
+    /// The rules of the first line of each user.
+    rules: BTreeMap<&'a str, &'a [String]>,
+}
+
+impl<'a> Accounts<'a> {
+    fn new(server: &'a ImportedSettings, users: &'a [(String, Vec<String>)]) -> Accounts<'a> {
+        let mut rules = BTreeMap::new();
+        if shows_users(server) {
+            for (user, line) in users {
+                rules.entry(user.as_str()).or_insert(line.as_slice());
+            }
         }
-        return Some(AclUser(rules));
+        Accounts { server, rules }
     }
 
-    let password = server
-        .network
-        .get("requirepass")
-        .map(ConfigDirective::value);
-    let is_known = password.is_some() || shows_users(server);
-    (name == "default" && is_known).then(|| AclUser::default_with(password.as_deref()))
+    /// Returns the user `name`, unless the server lacks it or the inputs do not show it.
+    fn get(&self, name: &str) -> Option<AclUser> {
+        let server = self.server;
+        if let Some(rules) = self.rules.get(name) {
+            let mut rules = rules.to_vec();
+            if server.value("acl-pubsub-default").as_deref() == Some("allchannels") {
+                rules.insert(0, "allchannels".to_owned());
+            }
+            return Some(AclUser(rules));
+        }
+
+        let password = server
+            .network
+            .get("requirepass")
+            .map(ConfigDirective::value);
+        let is_known = password.is_some() || shows_users(server);
+        (name == "default" && is_known).then(|| AclUser::default_with(password.as_deref()))
+    }
 }
 
 /// Finds an account of the reference with which a client could do less on the server. `setting` is
@@ -128,9 +149,13 @@ fn compare_accounts(
     (name, server): NamedSettings<'_>,
     (other, reference): NamedSettings<'_>,
 ) -> Option<SettingDifference> {
-    let mut users = entries(reference, "user");
-    users.extend(entries(server, "user"));
-    let mut names = users.iter().map(|(user, _)| user.as_str()).collect_vec();
+    let wanted_users = entries(reference, "user");
+    let own_users = entries(server, "user");
+    let wanted_accounts = Accounts::new(reference, &wanted_users);
+    let own_accounts = Accounts::new(server, &own_users);
+
+    let users = wanted_users.iter().chain(&own_users);
+    let mut names = users.map(|(user, _)| user.as_str()).collect_vec();
     if setting == "requirepass" {
         if names.contains(&"default") {
             return None;
@@ -139,8 +164,8 @@ fn compare_accounts(
     }
 
     names.into_iter().find_map(|user| {
-        let wanted = account(reference, user).filter(AclUser::is_enabled)?;
-        let flaw = match account(server, user) {
+        let wanted = wanted_accounts.get(user).filter(AclUser::is_enabled)?;
+        let flaw = match own_accounts.get(user) {
             None if !shows_users(server) => return None,
             None => "is missing",
             Some(own) if !own.is_enabled() => "is off",
