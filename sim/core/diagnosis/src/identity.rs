@@ -133,7 +133,8 @@ impl ObstacleFacts<'_> {
             | Obstacle::Unreachable(_)
             | Obstacle::Delay(_)
             | Obstacle::Undelivered(..)
-            | Obstacle::Unknown(..) => self.add(obstacle),
+            | Obstacle::Unknown(..)
+            | Obstacle::Unrecorded => self.add(obstacle),
         }
     }
 

@@ -83,9 +83,10 @@ fn phase_of(obstacle: &Obstacle) -> FailoverPhase {
         | Obstacle::Delay(_)
         | Obstacle::Unreachable(_)
         | Obstacle::Lookup(..) => FailoverPhase::Client,
-        Obstacle::Rejected(..) | Obstacle::Undelivered(..) | Obstacle::Unknown(..) => {
-            FailoverPhase::Other
-        }
+        Obstacle::Rejected(..)
+        | Obstacle::Undelivered(..)
+        | Obstacle::Unknown(..)
+        | Obstacle::Unrecorded => FailoverPhase::Other,
     }
 }
 

@@ -52,6 +52,8 @@ pub(crate) enum Obstacle {
     Undelivered(NodeId, DeliveryProblem),
     /// The client waited for this node, and the run does not show why.
     Unknown(NodeId),
+    /// A node could serve, and the recording has no room for what the client did.
+    Unrecorded,
 }
 
 impl Obstacle {
@@ -85,7 +87,7 @@ impl Obstacle {
                 *total = count(&failure).all;
             }
             Servers(_) | Lookup(..) | Stale(_) | Unreachable(_) | Delay(_) | Undelivered(..)
-            | Unknown(..) => {}
+            | Unknown(..) | Unrecorded => {}
         }
     }
 
@@ -105,7 +107,7 @@ impl Obstacle {
             }
             Obstacle::Delay(ClientActivity::ThinkTime(_)) => OutagePhaseCause::Idle,
             Obstacle::Delay(_) => OutagePhaseCause::ClientDelay,
-            Obstacle::Unknown(..) => OutagePhaseCause::Unexplained,
+            Obstacle::Unknown(..) | Obstacle::Unrecorded => OutagePhaseCause::Unexplained,
         }
     }
 }

@@ -593,7 +593,7 @@ impl ServiceHistory {
             ) => Owner::Scenario,
             // The workload is a part of the scenario.
             Obstacle::Delay(ClientActivity::ThinkTime(_)) => Owner::Scenario,
-            Obstacle::Unknown(..) => Owner::Unknown,
+            Obstacle::Unknown(..) | Obstacle::Unrecorded => Owner::Unknown,
             // The error says whether the node would have served another client.
             Obstacle::Rejected(failure, _) => match failure
                 .kind()

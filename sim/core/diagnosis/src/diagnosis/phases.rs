@@ -387,6 +387,7 @@ fn replay_instants(
             times.extend(over.end(recorder.plan));
         }
     }
+    times.extend(recorder.full_at);
     times.extend(timers.instants());
     times.extend(failover_delays::instants(recorder));
     if let Some(silence) = silence_of(recorder.plan, outage) {
@@ -463,6 +464,9 @@ fn obstacle_segments(
                 timers.refine(&mut obstacle, state, now);
                 failover_delays::refine(recorder, &mut obstacle, now);
                 Some(Obstacle::Servers(obstacle))
+            }
+            Ok(_) if recorder.full_at.is_some_and(|full_at| full_at <= now) => {
+                Some(Obstacle::Unrecorded)
             }
             Ok(nodes) => {
                 let available = AvailableServers {

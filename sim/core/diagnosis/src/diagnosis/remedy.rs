@@ -99,7 +99,7 @@ impl Obstacle {
             Delay(IdleAfter(_) | SentinelBackoff | RetryBackoff | DialBackoff(_)) => {
                 Some(RetrySooner)
             }
-            Servers(_) | Rejected(..) | Lookup(..) | Unknown(..) => None,
+            Servers(_) | Rejected(..) | Lookup(..) | Unknown(..) | Unrecorded => None,
             Stale(_) | Unreachable(_) | Delay(_) => None,
         }
     }

@@ -28,6 +28,12 @@ const MAX_EXAMINED_COMMANDS: usize = 256;
 /// The entries of a client that are kept from before its first outage.
 const LEAD_ENTRIES: usize = 2_048;
 
+/// The most entries of all clients together, which take about 250 MB.
+const MAX_ENTRIES: usize = 3_000_000;
+
+/// The records between two counts of those entries.
+const COUNT_INTERVAL: u64 = 4_096;
+
 /// The oldest open command of one kind for one shard.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OpenCommand {
@@ -114,6 +120,9 @@ pub struct OutageRecorder<'a> {
     redirects: BTreeMap<(HostId, u32), RedirectKind>,
     /// The commands that have failed with a redirect, by its error code.
     pub redirect_errors: BTreeMap<String, u64>,
+    records: u64,
+    /// The time at which the clients' histories were full, if they were. They lack all later changes.
+    pub(crate) full_at: Option<Time>,
 }
 
 /// A position in a recording.
@@ -169,6 +178,8 @@ impl<'a> OutageRecorder<'a> {
             write_gates: vec![None; plan.nodes.len()],
             redirects: BTreeMap::new(),
             redirect_errors: BTreeMap::new(),
+            records: 0,
+            full_at: None,
         }
     }
 
@@ -233,6 +244,20 @@ impl<'a> OutageRecorder<'a> {
             TcpEvent::Delivered { .. }
             | TcpEvent::ConnectFailed { .. }
             | TcpEvent::Closed { .. } => false,
+        }
+    }
+
+    /// Ends the clients' histories if they have grown too large, as they do in a busy loop.
+    fn limit_histories(&mut self, now: Time) {
+        let histories = self.clients.values();
+        let entries: usize = histories.map(|history| history.changes.len()).sum();
+        if entries < MAX_ENTRIES || self.full_at.is_some() {
+            return;
+        }
+
+        self.full_at = Some(now);
+        for history in self.clients.values_mut() {
+            history.period.1 = history.period.1.min(now);
         }
     }
 
@@ -357,6 +382,11 @@ impl Sink for OutageRecorder<'_> {
     }
 
     fn record(&mut self, record: &Record) {
+        self.records += 1;
+        if self.records.is_multiple_of(COUNT_INTERVAL) {
+            self.limit_histories(record.at);
+        }
+
         self.refusals.observe(self.plan, record);
         self.service.observe(record);
         self.hand_overs.observe(&self.service.state, record);

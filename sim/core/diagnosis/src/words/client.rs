@@ -42,6 +42,9 @@ impl Wording<'_> {
             Obstacle::Unreachable(problem) => self.path_problem(name, problem),
             Obstacle::Delay(activity) => self.activity(name, activity),
             Obstacle::Undelivered(id, problem) => self.delivery_problem(name, *id, *problem),
+            Obstacle::Unrecorded => {
+                clause!("the run had too much traffic to examine what {name} did")
+            }
             Obstacle::Unknown(id) => {
                 clause!(
                     "{name} waited for {}, for an unknown reason",

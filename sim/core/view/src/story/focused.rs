@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::bystanders::{EventGroupId, EventGrouper, EventGroupingDecision};
+use super::repetitions::RepetitionFolder;
 use super::{Story, StoryFilter, StoryLine, is_handshake};
 use crate::focus::ClusterFocus;
 use crate::run::RunState;
@@ -16,7 +17,7 @@ use rebound_sim::valkey::{Message, Role};
 /// The most lines that wait for a summary before them. Beyond it, that summary's group is ended.
 const MAX_WAITING_LINES: usize = 10_000;
 
-/// A [`Story`] that stays short for a large cluster. Other stories pass through unchanged.
+/// A [`Story`] that, if it is condensed, stays short for a large cluster and for a busy loop.
 ///
 /// A summary stands at its first event, so later lines wait until it is complete. Each line is
 /// therefore emitted with the tag of the record that made it due.
@@ -26,6 +27,7 @@ pub struct FocusedNarrator<T> {
     /// `None` if every node is shown.
     grouper: Option<EventGrouper>,
     waiting: VecDeque<(QueuedStoryLine, T)>,
+    repetitions: RepetitionFolder<T>,
 }
 
 enum QueuedStoryLine {
@@ -44,6 +46,7 @@ impl<T: Copy> FocusedNarrator<T> {
             filter,
             grouper: focus.map(|focus| EventGrouper::new(focus, true)),
             waiting: VecDeque::new(),
+            repetitions: RepetitionFolder::new(),
         }
     }
 
@@ -59,8 +62,13 @@ impl<T: Copy> FocusedNarrator<T> {
         (record, tag): (&Record, T),
         mut emit: impl FnMut(&StoryLine, T),
     ) {
-        let Some(grouper) = &mut self.grouper else {
+        if !self.filter.condensed {
             return (self.story).render_each(run, record, &self.filter, |line| emit(line, tag));
+        }
+        let Some(grouper) = &mut self.grouper else {
+            let lines = self.story.render(run, record, &self.filter);
+            self.enqueue(lines, tag);
+            return self.emit_complete(run, record.at, emit);
         };
         grouper.focus.record(record);
         match grouper.place_record(run, record, self.filter.selects(run, record)) {
@@ -111,10 +119,11 @@ impl<T: Copy> FocusedNarrator<T> {
     }
 
     /// Emits all remaining lines. Call this when the run has ended.
-    pub fn finish(&mut self, run: &RunState, tag: T, emit: impl FnMut(&StoryLine, T)) {
+    pub fn finish(&mut self, run: &RunState, tag: T, mut emit: impl FnMut(&StoryLine, T)) {
         let deferred = self.story.finish(run);
         self.enqueue(deferred, tag);
-        self.emit_complete(run, Time::NEVER, emit);
+        self.emit_complete(run, Time::NEVER, &mut emit);
+        self.repetitions.flush(&mut emit);
     }
 
     fn enqueue(&mut self, lines: Vec<StoryLine>, tag: T) {
@@ -125,13 +134,14 @@ impl<T: Copy> FocusedNarrator<T> {
     fn emit_complete(&mut self, run: &RunState, now: Time, mut emit: impl FnMut(&StoryLine, T)) {
         while let Some((line, tag)) = self.waiting.front() {
             match (line, &mut self.grouper) {
-                (QueuedStoryLine::Ready(line), _) => emit(line, *tag),
+                (QueuedStoryLine::Ready(line), _) if !self.filter.condensed => emit(line, *tag),
+                (QueuedStoryLine::Ready(line), _) => self.repetitions.add(line, *tag, &mut emit),
                 (QueuedStoryLine::Summary(id), Some(grouper)) => {
                     if grouper.is_open(*id, now) && self.waiting.len() < MAX_WAITING_LINES {
                         return;
                     }
                     if let Some(group) = grouper.take(*id) {
-                        emit(&group.into_line(run), *tag);
+                        self.repetitions.add(&group.into_line(run), *tag, &mut emit);
                     }
                 }
                 (QueuedStoryLine::Summary(_), None) => {}

@@ -10,6 +10,7 @@ mod focused;
 mod losses;
 mod phrases;
 mod process;
+mod repetitions;
 mod sentences;
 mod sink;
 mod stream_folding;
