@@ -85,7 +85,13 @@ pub fn explore(
     // Each round has larger bounds, and looks only for the checks that no round has broken yet.
     let mut found = BTreeMap::new();
     let mut last = None;
+    let mut sizes = BTreeMap::new();
     for bounds in options.asked.bounds_in_order() {
+        // A round that cannot finish would only cost time, because its result is discarded.
+        if estimate_states(&sizes, bounds) > Some(options.most_states.saturating_mul(2)) {
+            break;
+        }
+
         let scenario = match options.untimed_scenario(bounds) {
             // These bounds are too large, so the previous result stands.
             Err(_) if last.is_some() => break,
@@ -110,6 +116,7 @@ pub fn explore(
                 found.insert(verdict.check, counterexample.clone());
             }
         }
+        sizes.insert((bounds.clients, bounds.commands), searched.states);
         last = Some(searched);
         if !complete {
             break;
@@ -125,6 +132,16 @@ pub fn explore(
         checks: wanted.into_iter().map(verdict_of).collect(),
         ..last
     })
+}
+
+/// Assumes that a further client multiplies the states as the previous one did. `sizes` has those of
+/// earlier rounds, by their clients and commands.
+fn estimate_states(sizes: &BTreeMap<(u8, u8), u64>, bounds: ExplorationBounds) -> Option<u64> {
+    let with_fewer = |clients| sizes.get(&(bounds.clients.checked_sub(clients)?, bounds.commands));
+    let previous = *with_fewer(1)?;
+    previous
+        .saturating_mul(previous)
+        .checked_div(*with_fewer(2)?)
 }
 
 fn not_explored(check: CheckId, known: &[CheckId]) -> String {

@@ -32,6 +32,10 @@ pub use report::{
 /// The seeds that each behaviour runs by default.
 const BLOCK_SEEDS: u64 = 20;
 
+/// The events of one row of such a block. Long runs get fewer seeds, down to [`MIN_ROW_SEEDS`].
+const ROW_EVENTS: u64 = 500_000;
+const MIN_ROW_SEEDS: u64 = 8;
+
 /// A row that would be called a fix gets the sample of one row among this many, a tenth of a sweep's.
 const ROWS_OF_CONFIRMATION: usize = 100;
 
@@ -71,8 +75,17 @@ impl BisectOptions {
 pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
     let mut search = SweepTally::default();
-    let (seeds, finding, start) = run_start(options, &pool, &mut search)?;
+    let (mut seeds, finding, mut start) = run_start(options, &pool, &mut search)?;
     let searched = options.seeds.0.start..seeds.0.end;
+    let search = search.report(SweepIdentity::of(&options.plan, options.version, searched));
+    if options.narrows_seeds && finding.is_some() {
+        let affordable = ROW_EVENTS * search.seeds.done / search.events.max(1);
+        narrow(
+            &mut seeds,
+            &mut start,
+            affordable.max(MIN_ROW_SEEDS) as usize,
+        );
+    }
 
     // A block of Rebound's choice, or a few seeds, cannot show that a change is a fix.
     let has_sample = !options.narrows_seeds && seeds.count() >= BLOCK_SEEDS;
@@ -101,7 +114,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         under: under.rate(),
         seeds: options.seeds.count(),
         seed_range: options.seeds.clone(),
-        search: search.report(SweepIdentity::of(&options.plan, options.version, searched)),
+        search,
         same: finding.as_ref().map(|finding| finding.signature.clone()),
         versions: Vec::new(),
         turns: Vec::new(),
@@ -121,18 +134,18 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         harm,
         tried: report.tried,
         sample: (!has_sample && options.plan.choices.is_none()).then(|| wider_sample(options)),
-        affected_samples: BTreeMap::new(),
+        runs: BTreeMap::from([(options.version.name, start)]),
     };
     let versions: Vec<&Behaviour> = (options.version.base.lineage())
         .filter_map(|base| Behaviour::named(base.name()))
         .collect();
-    let rows = bisection.try_all(&versions, &start)?;
-    report.turns = bisection.find_boundaries(&versions, &rows, &start)?;
+    let rows = bisection.try_all(&versions, options.version)?;
+    report.turns = bisection.find_boundaries(&versions, &rows)?;
     report.versions = rows
         .iter()
         .map(|row| bisection.latest(row).rate())
         .collect();
-    report.remedies = bisection.try_remedies(&start)?;
+    report.remedies = bisection.try_remedies()?;
 
     let rows = [&[options.version], &versions[..]].concat();
     let vary_nodes = |uniform| bisection.command_for(uniform);
@@ -140,6 +153,21 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     report.tried = bisection.tried;
     report.stopped = options.interruption.is_requested();
     Ok(report)
+}
+
+/// Keeps at most `count` of the `seeds` and their `runs`, among them the first with the finding.
+fn narrow(seeds: &mut Seeds, runs: &mut Vec<BisectedRun>, count: usize) {
+    let first = first_affected(runs).unwrap_or(0);
+    let skipped = first.min(runs.len().saturating_sub(count));
+    runs.drain(..skipped);
+    runs.truncate(count);
+
+    let start = seeds.0.start + skipped as u64;
+    *seeds = Seeds(start..start + runs.len() as u64);
+}
+
+fn first_affected(runs: &[BisectedRun]) -> Option<usize> {
+    (runs.iter()).position(|run| run.recurrence == Recurrence::Same)
 }
 
 /// Returns the seeds that confirm a fix. They begin with those of the bisection.
@@ -227,8 +255,15 @@ struct Bisection<'a> {
     tried: Vec<BisectedVersion>,
     /// The seeds that confirm a fix, unless those of the bisection suffice.
     sample: Option<Seeds>,
-    /// The runs of those seeds, by the name of the affected version.
-    affected_samples: BTreeMap<&'static str, Vec<BisectedRun>>,
+    /// By the name of a version: its runs so far, from the first seed of the bisection on.
+    runs: BTreeMap<&'static str, Vec<BisectedRun>>,
+}
+
+/// A version that differs from `base` in one rule or remedy.
+#[derive(Copy, Clone)]
+struct ChangedVersion {
+    version: &'static Behaviour,
+    base: &'static Behaviour,
 }
 
 impl Bisection<'_> {
@@ -240,26 +275,28 @@ impl Bisection<'_> {
             .unwrap_or(row)
     }
 
-    fn run_sample(
-        &self,
-        version: &'static Behaviour,
-        seeds: &Seeds,
-    ) -> Result<Vec<BisectedRun>, Error> {
+    fn run(&self, version: &'static Behaviour, seed: u64) -> Result<BisectedRun, Error> {
+        self.options.interruption.check()?;
         let plan = &self.options.plan;
-        let runner = || ScenarioRunner::new(Arc::clone(plan), version);
-        let work = |runner: &mut ScenarioRunner, seed, _: &StopFlag| {
-            let report = try_run(plan, version, runner, seed);
-            let run = report.map(|report| BisectedRun::of(&report, Some(&self.finding)));
-            run.into()
-        };
+        let mut runner = ScenarioRunner::new(Arc::clone(plan), version);
+        let report = try_run(plan, version, &mut runner, seed)?;
+        Ok(BisectedRun::of(&report, Some(&self.finding)))
+    }
 
-        let mut runs = Vec::new();
-        let collect = |finished: Vec<BisectedRun>| {
-            runs.extend(finished);
-            break_if(self.options.interruption.is_requested())
-        };
-        self.pool.run(seeds.0.clone(), runner, work, collect)?;
-        Ok(runs)
+    /// Runs those of `seeds` that each of `versions` still lacks, up to an interruption.
+    fn complete(&mut self, versions: &[&'static Behaviour], seeds: &Seeds) -> Result<(), Error> {
+        let mut jobs = Vec::new();
+        for version in versions.iter().unique_by(|version| version.name) {
+            let done = self.runs.entry(version.name).or_default().len();
+            jobs.extend(seeds.0.clone().skip(done).map(|seed| (*version, seed)));
+        }
+
+        let run = |(version, seed): &(&'static Behaviour, u64)| self.run(version, *seed);
+        let runs = self.pool.map(&jobs, |job| unless_stopped(run(job)))?;
+        for ((version, _), run) in jobs.iter().zip(runs.into_iter().while_some()) {
+            self.runs.entry(version.name).or_default().push(run);
+        }
+        Ok(())
     }
 
     /// Judges a `row` that seems to be a fix again, on the wider sample. Its `version` is compared
@@ -276,15 +313,12 @@ impl Bisection<'_> {
             return Ok(row.clone());
         };
 
-        if !self.affected_samples.contains_key(affected.name) {
-            let runs = self.run_sample(affected, &seeds)?;
-            self.affected_samples.insert(affected.name, runs);
-        }
-        let before = &self.affected_samples[affected.name];
-        let runs = self.run_sample(version, &seeds)?;
+        self.complete(&[affected, version], &seeds)?;
+        let before = &self.runs[affected.name];
+        let runs = &self.runs[version.name];
 
         let plan = &self.options.plan;
-        let mut row = BisectedVersion::new(plan, &seeds, version, &runs, before, self.harm);
+        let mut row = BisectedVersion::new(plan, &seeds, version, runs, before, self.harm);
         // An interruption leaves the remaining seeds undecided.
         row.inconclusive += seeds.count() - runs.len().min(before.len()) as u64;
 
@@ -296,39 +330,89 @@ impl Bisection<'_> {
         Ok(row)
     }
 
-    fn run(&self, version: &'static Behaviour) -> Result<Vec<BisectedRun>, Error> {
-        let plan = &self.options.plan;
-        let mut runner = ScenarioRunner::new(Arc::clone(plan), version);
-        let runs = self.options.seeds.0.clone().map(|seed| {
-            self.options.interruption.check()?;
-            let report = try_run(plan, version, &mut runner, seed)?;
-            Ok(BisectedRun::of(&report, Some(&self.finding)))
-        });
-        runs.collect()
-    }
-
-    /// Runs each version, and compares it with the runs of an `affected` one. After an
-    /// interruption, the last rows are missing.
+    /// Runs each version, and compares it with an `affected` one. After an interruption, the last
+    /// rows are missing.
     fn try_all(
         &mut self,
         versions: &[&'static Behaviour],
-        affected: &[BisectedRun],
+        affected: &'static Behaviour,
     ) -> Result<Vec<BisectedVersion>, Error> {
-        let rows = self.pool.map(versions, |version| {
-            let runs = unless_stopped(self.run(version))?;
-            let BisectOptions { plan, seeds, .. } = self.options;
-            Ok(runs
-                .map(|runs| BisectedVersion::new(plan, seeds, version, &runs, affected, self.harm)))
-        })?;
-        let rows: Vec<BisectedVersion> = rows.into_iter().while_some().collect();
+        let BisectOptions { plan, seeds, .. } = self.options;
+        self.complete(versions, seeds)?;
 
-        for row in &rows {
+        let row_of = |version: &&'static Behaviour| {
+            let runs = self.runs[version.name].get(..seeds.count() as usize)?;
+            let before = &self.runs[affected.name];
+            Some(BisectedVersion::new(
+                plan, seeds, version, runs, before, self.harm,
+            ))
+        };
+        let rows: Vec<BisectedVersion> = versions.iter().map_while(row_of).collect();
+        self.add_tried(&rows);
+        Ok(rows)
+    }
+
+    fn add_tried(&mut self, rows: &[BisectedVersion]) {
+        for row in rows {
             // The starting version is usually one of the others too.
             if self.tried.iter().all(|known| known.version != row.version) {
                 self.tried.push(row.clone());
             }
         }
+    }
+
+    /// Like [`try_all`](Self::try_all). In seeds of Rebound's choice, a change that the first
+    /// affected seed has decided runs no others.
+    fn try_changes(
+        &mut self,
+        changes: &[ChangedVersion],
+        affected: &'static Behaviour,
+    ) -> Result<Vec<BisectedVersion>, Error> {
+        let screen = |change: &ChangedVersion| unless_stopped(self.screen(*change, affected));
+        let decided = self.pool.map(changes, |it| Ok(screen(it)?.flatten()))?;
+
+        let open = changes
+            .iter()
+            .zip(&decided)
+            .filter(|(_, row)| row.is_none());
+        let open: Vec<_> = open.map(|(change, _)| change.version).collect();
+        let mut whole = self.try_all(&open, affected)?.into_iter();
+
+        let rows = decided
+            .into_iter()
+            .map_while(|it| it.or_else(|| whole.next()));
+        let rows: Vec<BisectedVersion> = rows.collect();
+        self.add_tried(&rows);
         Ok(rows)
+    }
+
+    /// Returns the row of the first seed that has the finding under `affected`, if that seed keeps
+    /// its finding with the change, or if the change leaves its trace as it is.
+    fn screen(
+        &self,
+        change: ChangedVersion,
+        affected: &'static Behaviour,
+    ) -> Result<Option<BisectedVersion>, Error> {
+        let before = &self.runs[affected.name];
+        let Some(index) = first_affected(before).filter(|_| self.options.narrows_seeds) else {
+            return Ok(None);
+        };
+        let seed = self.options.seeds.0.start + index as u64;
+        let run = self.run(change.version, seed)?;
+
+        let unchanged = self.runs[change.base.name].get(index);
+        let is_idle = unchanged.is_some_and(|base| base.trace_hash == run.trace_hash);
+        if run.recurrence != Recurrence::Same && !is_idle {
+            return Ok(None);
+        }
+        Ok(Some(BisectedVersion::new(
+            &self.options.plan,
+            &Seeds(seed..seed + 1),
+            change.version,
+            &[run],
+            &before[index..],
+            self.harm,
+        )))
     }
 
     /// Returns the command that bisects `uniform`, in which no node has its own version. It starts
@@ -369,7 +453,6 @@ impl Bisection<'_> {
         &mut self,
         versions: &[&'static Behaviour],
         rows: &[BisectedVersion],
-        start: &[BisectedRun],
     ) -> Result<Vec<BisectedVersionPair>, Error> {
         let judged = versions
             .iter()
@@ -387,22 +470,21 @@ impl Bisection<'_> {
             // For each rule: the version with the finding and the other's rule, then the reverse.
             let rules: Vec<&VersionRuleAccessor> =
                 VersionRuleAccessor::between(with, without).collect();
-            let swapped: Vec<&Behaviour> = (rules.iter())
-                .flat_map(|rule| [rule.swap_in(with, without), rule.swap_in(without, with)])
-                .collect();
-            let mut tried = if with.name == self.options.version.name {
-                self.try_all(&swapped, start)?
-            } else {
-                let affected = unless_stopped(self.run(with))?;
-                self.try_all(&swapped, &affected.unwrap_or_default())?
+            let swap = |rule: &VersionRuleAccessor, base, donor| ChangedVersion {
+                version: rule.swap_in(base, donor),
+                base,
             };
+            let swapped: Vec<ChangedVersion> = (rules.iter())
+                .flat_map(|rule| [swap(rule, with, without), swap(rule, without, with)])
+                .collect();
+            let mut tried = self.try_changes(&swapped, with)?;
             if tried.len() < swapped.len() {
                 break;
             }
 
             let unaffected = self.confirm(unaffected, without, with)?;
-            for (row, version) in tried.iter_mut().zip(&swapped).step_by(2) {
-                *row = self.confirm(row, version, with)?;
+            for (row, change) in tried.iter_mut().zip(&swapped).step_by(2) {
+                *row = self.confirm(row, change.version, with)?;
             }
 
             let rules = rules.iter().zip(tried.chunks_exact(2));
@@ -427,18 +509,19 @@ impl Bisection<'_> {
     }
 
     /// Tries the starting behaviour with each applicable remedy.
-    fn try_remedies(&mut self, start: &[BisectedRun]) -> Result<Vec<VersionFindingRate>, Error> {
+    fn try_remedies(&mut self) -> Result<Vec<VersionFindingRate>, Error> {
         let own = self.options.version;
         let name = |remedy: &Remedy| format!("{}+{}", own.name, remedy.name());
         let traits = ScenarioTraits::of(&self.options.plan);
-        let with: Vec<&Behaviour> = (own.compatible_remedies().iter())
+        let with: Vec<ChangedVersion> = (own.compatible_remedies().iter())
             .filter(|remedy| traits.can_use(**remedy))
             .filter_map(|remedy| Behaviour::named(&name(remedy)))
+            .map(|version| ChangedVersion { version, base: own })
             .collect();
 
         let mut rates = Vec::new();
-        for (row, version) in self.try_all(&with, start)?.iter().zip(with) {
-            rates.push(self.confirm(row, version, own)?.rate());
+        for (row, change) in self.try_changes(&with, own)?.iter().zip(with) {
+            rates.push(self.confirm(row, change.version, own)?.rate());
         }
         Ok(rates)
     }

@@ -92,7 +92,8 @@ pub struct BisectedVersion {
 
 /// The part of a run that a bisection keeps.
 pub(super) struct BisectedRun {
-    recurrence: Recurrence,
+    pub recurrence: Recurrence,
+    pub trace_hash: String,
     is_inconclusive: bool,
     gaps: Vec<EvidenceGap>,
     figures: Option<HarmFigures>,
@@ -102,6 +103,7 @@ impl BisectedRun {
     pub(super) fn of(report: &RunReport, finding: Option<&FindingIdentity>) -> BisectedRun {
         BisectedRun {
             recurrence: finding.map_or(Recurrence::Gone, |finding| finding.recurrence_in(report)),
+            trace_hash: report.trace_hash.clone(),
             is_inconclusive: report.verdict == Verdict::Inconclusive,
             gaps: evidence_gaps(report),
             figures: report.harm.as_ref().map(HarmFigures::of),

@@ -3,7 +3,7 @@
 //! A run has thousands of choices, so only those that are nearest to the finding are tested.
 
 use rebound_engine::{CompactSort, RecordedChoice};
-use rebound_sim::results::{Finding, Recurrence};
+use rebound_sim::results::{Finding, Recurrence, RunReport};
 use rebound_sim::scenario::Removal;
 
 use super::losses::is_of_client;
@@ -11,7 +11,10 @@ use super::variations::RootCauseRerunner;
 use crate::error::Error;
 
 /// The most choices that are tested, each with one run.
-const MAX_TESTED: usize = 24;
+const MAX_TESTED: u64 = 24;
+
+/// The work of those runs. Even the longest run gets as many as can be named.
+const EVENT_BUDGET: u64 = 6_000_000;
 
 /// The most choices that are named. A narrow race needs almost every delay that precedes it.
 const MAX_NEEDED: usize = 3;
@@ -25,7 +28,7 @@ pub(super) fn is_fault(choice: &RecordedChoice) -> bool {
 /// have their own searches.
 pub(super) fn find_needed<'c>(
     rerunner: &RootCauseRerunner<'_>,
-    finding: &Finding,
+    (report, finding): (&RunReport, &Finding),
     choices: &'c [RecordedChoice],
 ) -> Result<Vec<&'c RecordedChoice>, Error> {
     let plan = &rerunner.case.plan;
@@ -43,7 +46,8 @@ pub(super) fn find_needed<'c>(
 
     let began = finding.chain.first().map_or(finding.at_ns, |hop| hop.at_ns);
     candidates.compact_sort_by_key(|choice| choice.at.nanos().abs_diff(began));
-    candidates.truncate(MAX_TESTED);
+    let affordable = EVENT_BUDGET / plan.work_of(report.effective_events());
+    candidates.truncate(affordable.clamp(MAX_NEEDED as u64, MAX_TESTED) as usize);
 
     // Any shift in the timing can alter a finding, so only its disappearance singles a choice out.
     let recurrences = rerunner.reset_each(&candidates)?;

@@ -116,8 +116,12 @@ pub fn cause(
         report.add_steps(steps);
         report.needed_rule = variations.needed_rule()?;
         report.losses = losses::ablate_losses(&variations, &run, finding, &decided)?;
-        (report.choices, report.needed_choices) =
-            test_choices(&variations, finding, &decided, report.losses.as_ref())?;
+        (report.choices, report.needed_choices) = test_choices(
+            &variations,
+            (&run, finding),
+            &decided,
+            report.losses.as_ref(),
+        )?;
 
         // A run that follows a given schedule has no random continuations.
         if options.samples_continuations && !variations.follows_schedule() {
@@ -160,7 +164,7 @@ fn analyse_delays(
 /// finding needs, apart from faults and decisive `losses`.
 fn test_choices(
     variations: &RootCauseRerunner,
-    finding: &Finding,
+    found: (&RunReport, &Finding),
     decided: &[RecordedChoice],
     losses: Option<&PacketLossAblation>,
 ) -> Result<(Vec<RandomChoiceAblation>, Vec<NeededEvent>), Error> {
@@ -172,7 +176,7 @@ fn test_choices(
     };
 
     if !variations.follows_schedule() {
-        let needed = choices::find_needed(variations, finding, decided)?.into_iter();
+        let needed = choices::find_needed(variations, found, decided)?.into_iter();
         let needed = needed.map(|choice| describe(choice, Recurrence::Gone));
         return Ok((Vec::new(), needed.collect()));
     }
