@@ -121,6 +121,40 @@ def entries(count: int) -> Files:
     return {**bounce(clients=5), "scenarios/regressions.json": json.dumps(regressions, indent=2)}
 
 
+def dial_loop(seconds: int) -> Files:
+    """Two clients that dial a full cluster as fast as it refuses them."""
+    scenario = f"""
+        name: dial-loop
+        cluster: {{shards: 3, replicas: 1}}
+        config: {{maxclients: 6}}
+        network: {{latency: 10us}}
+        clients: [{{name: app, count: 2, library: redis-rs-cluster, workload: {{connections: 2}}}}]
+        checks: {{stuck-client: {{enabled: false}}}}
+        phases: {{load_until: 1s, settle_within: {seconds}s}}
+    """
+    return {"s.yaml": scenario}
+
+
+def transactions(size: int) -> Files:
+    """A bounce beside clients that send transactions of this size."""
+    writers = "{name: web, count: 8, library: valkey-go-redirect"
+    workload = f"workload: {{mix: {{multi: 1}}, transaction_size: {size}}}"
+    return {"s.yaml": bounce()["s.yaml"].replace(writers, f"{writers}, {workload}")}
+
+
+def acl_users(count: int) -> Files:
+    """The `valkey.conf` of a server with this many ACL users."""
+    users = (f"user u{user} on nopass ~app{user}:* +@all\n" for user in range(count))
+    return {"valkey.conf": "appendonly yes\n" + "".join(users)}
+
+
+def readme(clients: int) -> Files:
+    """The README's scenario, which has 50 clients."""
+    text = (Path(__file__).parents[2] / "README.md").read_text()
+    scenario = text.split("```yaml file=failover.yaml")[1].split("```")[0]
+    return {"s.yaml": scenario.replace("count: 50", f"count: {clients}")}
+
+
 class Dimension(NamedTuple):
     """A size that a user can raise, with its usual value and the input files for any value."""
 
@@ -143,6 +177,10 @@ PIPELINE = Dimension("commands in a pipeline", 5, lambda size: sentinel(pipeline
 SEEDS = Dimension("seeds", 20, lambda _: bounce())
 ENTRIES = Dimension("entries", 20, entries)
 STATES = Dimension("states", 10_000, lambda _: bounce())
+DIAL_LOOP = Dimension("seconds of a dial loop", 3, dial_loop)
+TRANSACTION = Dimension("commands in a transaction", 10, transactions)
+USERS = Dimension("ACL users", 300, acl_users)
+README_CLIENTS = Dimension("clients of the README", 5, readme)
 REQUESTS = Dimension("requests a second", 10, lambda _: {"writer.py": WRITER})
 
 SIMULATION = "sweep s.yaml --seeds 1..2 -j1 --no-advice -q --json"
@@ -166,6 +204,8 @@ class Row:
     reference: str | None = SIMULATION
     max_ratio: int | None = None
     preparation: tuple[str, ...] = ()
+    max_seconds: int | None = None
+    max_megabytes: int | None = None
 
 
 ROWS = [
@@ -174,12 +214,14 @@ ROWS = [
         for dimension in [CLIENTS, GROUPS, NODES, SECONDS, STEPS, SLOTS, SEPARATE_SLOTS]
     ),
     *(Row("run", dimension, "run s.yaml") for dimension in [CLIENTS, NODES, STEPS, PIPELINE]),
+    Row("run --no-advice", DIAL_LOOP, RUN, max_megabytes=1000),
     Row("run --html", CLIENTS, f"{RUN} --html r.html", RUN, max_ratio=3),
     Row("run --record", CLIENTS, f"{RUN} --record r.json"),
     Row("run --schedule", CLIENTS, f"{RUN} --schedule r", preparation=(f"{RUN} --record r",)),
     Row("run --history", CLIENTS, f"{RUN} --history h"),
     Row("check-history", CLIENTS, "check-history h", preparation=(f"{RUN} --history h",)),
     *(Row("replay", dimension, "replay s.yaml") for dimension in [CLIENTS, NODES, SLOTS]),
+    Row("replay", DIAL_LOOP, "replay s.yaml"),
     Row("replay --all", CLIENTS, "replay s.yaml --all --json"),
     *(Row("cause", dimension, "cause s.yaml -j1") for dimension in [CLIENTS, STEPS]),
     *(Row("shrink", dimension, SHRINK) for dimension in [CLIENTS, GROUPS, SLOTS]),
@@ -187,6 +229,7 @@ ROWS = [
     *(Row("check --keep", size, KEEP_ONE, RUN, max_ratio=10) for size in [FEW_CLIENTS, CLIENTS]),
     # That is ten runs, since a flagged run takes at least three simulations.
     Row("check --keep", ENTRIES, KEEP, SIMULATIONS, max_ratio=30),
+    Row("check --keep", TRANSACTION, KEEP_ONE, RUN, max_ratio=10),
     Row("check", ENTRIES, "check -j1", SIMULATIONS, max_ratio=5, preparation=(KEEP,)),
     Row("sweep", SEEDS, SWEEP, SIMULATIONS),
     Row("sweep", NODES, "sweep s.yaml --seeds 0..20 -j1", "{command} --no-advice", max_ratio=2),
@@ -197,8 +240,13 @@ ROWS = [
     Row("merge", SEEDS, "merge part", SIMULATIONS, preparation=(f"{SIMULATIONS} --resume part",)),
     Row("report", SEEDS, "report r -o r.html", SIMULATIONS, preparation=(f"{SIMULATIONS} -o r",)),
     Row("init", NODES, "init nodes.conf --drill crash", None),
+    Row("init", USERS, "init valkey.conf --drill crash --no-variations", None),
     Row("drill", NODES, "drill nodes.conf -j1", "{command} --no-advice", max_ratio=3),
     Row("explore", STATES, "explore s.yaml --clients 3 --states {size}", None),
+    *(
+        Row(command, README_CLIENTS, f"{command} s.yaml{jobs}", None, max_seconds=6)
+        for command, jobs in [("sweep", " -j1"), ("bisect", " -j1"), ("explore", "")]
+    ),
     Row("test", REQUESTS, f"{TEST} 1", None),
     # Without a timeout, the program hangs, so its runs are prolonged and repeated.
     Row("test (failing)", REQUESTS, f"{TEST} 0", f"{TEST} 1"),
@@ -257,6 +305,10 @@ def report(row: Row, options: argparse.Namespace) -> bool:
         misses.append(f"growth of {max_growth}")
     if row.max_ratio and max(ratios) > row.max_ratio:
         misses.append(f"ratio of {row.max_ratio}")
+    if row.max_seconds and large.seconds > row.max_seconds:
+        misses.append(f"{row.max_seconds} s")
+    if row.max_megabytes and large.megabytes > row.max_megabytes:
+        misses.append(f"{row.max_megabytes} MB")
 
     cells = [
         f"`{row.name}`",

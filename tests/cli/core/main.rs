@@ -1,5 +1,6 @@
 //! End-to-end tests of the core, on a binary without the optional parts.
 
+mod aimed_runs;
 mod bounced_clients;
 mod causes;
 mod charts;

@@ -1,28 +1,77 @@
-//! Exceptions to the seed or the schedule of a run, which test what a finding depends on.
+//! Exceptions to the seed or the schedule of a run. They test what a finding depends on, or aim the
+//! run at a coincidence.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::str::FromStr;
 
-use crate::choice::{RandomChoiceName, RandomChoicePurpose};
+use crate::choice::{ChoiceValue, RandomChoiceName, RandomChoicePurpose};
 use crate::replay::{
     ChoiceSubjectId, ChoiceSubjectTable, RandomChoiceKey, RandomChoiceSpec, RandomDrawCounts,
 };
+use crate::time::Duration;
 
-/// An exception to the seed or the schedule of a run.
+/// A value for one random choice, written as in `app/0 think 2=40ms`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChosenValue {
+    /// The choice.
+    pub name: RandomChoiceName,
+    /// Its value.
+    pub value: ChoiceValue,
+}
+
+impl fmt::Display for ChosenValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.value {
+            ChoiceValue::Time(time) => write!(f, "{}={}", self.name, time.format_exact()),
+            ChoiceValue::Number(number) => write!(f, "{}={number}", self.name),
+        }
+    }
+}
+
+impl FromStr for ChosenValue {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<ChosenValue, String> {
+        let Some((name, value)) = text.rsplit_once('=') else {
+            return Err("expected a choice and its value, such as \"app/0 think 2=40ms\"".into());
+        };
+        let value = match value.parse() {
+            Ok(number) => ChoiceValue::Number(number),
+            Err(_) => ChoiceValue::Time(Duration::parse(value)?),
+        };
+        Ok(ChosenValue {
+            name: name.parse()?,
+            value,
+        })
+    }
+}
+
+/// An exception to the seed or the schedule of a run. Of two for the same choice, the later wins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ChoiceOverride {
     /// This choice takes its default.
     Reset(RandomChoiceName),
+    /// This choice takes this value.
+    Choose(ChosenValue),
     /// Every choice with this topic, such as `forward-losses`, takes this value.
     Fix(&'static str, u64),
+}
+
+/// An override of a single choice. Without a value, the choice takes its default.
+#[derive(Debug)]
+struct PendingOverride {
+    name: RandomChoiceName,
+    value: Option<ChoiceValue>,
 }
 
 /// The overrides of one run.
 #[derive(Debug, Default)]
 pub(super) struct ChoiceOverrideState {
     fixed: Vec<(&'static str, u64)>,
-    /// The choices to reset that the run has not reached yet.
-    pending: BTreeMap<RandomChoiceKey, Vec<RandomChoiceName>>,
-    /// The subjects of all choices to reset. Only their draws need counting.
+    /// The overrides of single choices that the run has not reached yet.
+    pending: BTreeMap<RandomChoiceKey, Vec<PendingOverride>>,
+    /// The subjects of all those. Only their draws need counting.
     subjects: BTreeSet<ChoiceSubjectId>,
     counts: RandomDrawCounts,
 }
@@ -32,19 +81,39 @@ impl ChoiceOverrideState {
         let mut state = ChoiceOverrideState::default();
         for entry in overrides {
             match entry {
-                ChoiceOverride::Fix(topic, value) => state.fixed.push((topic, value)),
-                ChoiceOverride::Reset(name) => {
-                    let key = RandomChoiceKey {
-                        subject: subjects.number(&name.subject),
-                        part: name.part,
-                        number: name.number,
-                    };
-                    state.subjects.insert(key.subject);
-                    state.pending.entry(key).or_default().push(name);
+                ChoiceOverride::Fix(topic, value) => state.fix(topic, value),
+                ChoiceOverride::Reset(name) => state.add_pending(name, None, subjects),
+                ChoiceOverride::Choose(ChosenValue { name, value }) => {
+                    state.add_pending(name, Some(value), subjects);
                 }
             }
         }
         state
+    }
+
+    fn fix(&mut self, topic: &'static str, value: u64) {
+        self.fixed.push((topic, value));
+        for pending in self.pending.values_mut() {
+            pending.retain(|earlier| earlier.value.is_none() || earlier.name.what != topic);
+        }
+    }
+
+    fn add_pending(
+        &mut self,
+        name: RandomChoiceName,
+        value: Option<ChoiceValue>,
+        subjects: &mut ChoiceSubjectTable,
+    ) {
+        let key = RandomChoiceKey {
+            subject: subjects.number(&name.subject),
+            part: name.part,
+            number: name.number,
+        };
+        self.subjects.insert(key.subject);
+
+        let pending = self.pending.entry(key).or_default();
+        pending.retain(|earlier| earlier.name != name);
+        pending.push(PendingOverride { name, value });
     }
 
     /// Counts a draw, and returns its value if that is overridden.
@@ -54,23 +123,38 @@ impl ChoiceOverrideState {
         topic: RandomChoicePurpose,
         spec: RandomChoiceSpec,
     ) -> Option<u64> {
-        if self.subjects.contains(&subject) {
-            let key = self.counts.next_key(subject, topic);
-            if let Some(names) = self.pending.get_mut(&key)
-                && names.iter().any(|name| name.what == topic.what)
-            {
-                names.retain(|name| name.what != topic.what);
-                return Some(spec.default_at(key.number));
-            }
+        if self.subjects.contains(&subject)
+            && let Some(value) = self.take_pending(subject, topic, spec)
+        {
+            return Some(value);
         }
 
         let fixed = self.fixed.iter().find(|(what, _)| *what == topic.what);
         fixed.map(|(_, value)| *value)
     }
 
-    /// Returns the choices to reset that the run has never made.
+    /// Counts a draw, and uses up its own override. One with a value of another unit stays unmet.
+    fn take_pending(
+        &mut self,
+        subject: ChoiceSubjectId,
+        topic: RandomChoicePurpose,
+        spec: RandomChoiceSpec,
+    ) -> Option<u64> {
+        let key = self.counts.next_key(subject, topic);
+        let pending = self.pending.get_mut(&key)?;
+        let index = pending.iter().position(|it| it.name.what == topic.what)?;
+
+        let value = match pending[index].value {
+            Some(value) => spec.accept(value)?,
+            None => spec.default_at(key.number),
+        };
+        pending.remove(index);
+        Some(value)
+    }
+
+    /// Returns the overridden choices that the run has never made.
     pub(crate) fn unmet(&self) -> impl Iterator<Item = &RandomChoiceName> {
-        self.pending.values().flatten()
+        self.pending.values().flatten().map(|pending| &pending.name)
     }
 }
 

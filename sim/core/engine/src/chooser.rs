@@ -21,6 +21,7 @@ use crate::replay::{
     ChoiceSubjectId, ChoiceSubjectTable, DefaultChoice, RandomChoiceLog, RandomChoiceSpec,
     ReplayFallback, ScheduleReplayState,
 };
+use crate::survey::{ChoiceSurvey, ChoiceTail, SurveyScope, SurveyedChoice};
 use crate::time::{Duration, Time};
 
 /// A stream that has been registered with [`RandomChooser::stream`].
@@ -79,7 +80,7 @@ impl<T: Into<String>> From<T> for RandomStreamName {
 }
 
 /// The source of the values.
-#[derive(Debug, Default)]
+#[derive(Default)]
 enum ReplayableRngMode {
     #[default]
     Seeded,
@@ -89,6 +90,8 @@ enum ReplayableRngMode {
     Replaying(ScheduleReplayState),
     /// A positional schedule. Non-default values are recorded.
     Importing(LegacyScheduleImport),
+    /// The seed. Some choices are noted.
+    Surveying(Box<ChoiceSurvey>),
 }
 
 /// The draws per batch: the four blocks that ChaCha computes in parallel.
@@ -222,8 +225,24 @@ impl RandomChooser {
             | ReplayableRngMode::Importing(LegacyScheduleImport { recording, .. }) => {
                 recording.choices(&self.subjects)
             }
-            ReplayableRngMode::Seeded | ReplayableRngMode::Replaying(_) => Vec::new(),
+            ReplayableRngMode::Seeded
+            | ReplayableRngMode::Replaying(_)
+            | ReplayableRngMode::Surveying(_) => Vec::new(),
         }
+    }
+
+    /// Notes the choices in `scope` until the next [`reset`](Self::reset), for
+    /// [`take_survey`](Self::take_survey). The values are those of the seed and the overrides.
+    pub fn survey(&mut self, scope: SurveyScope) {
+        self.mode = ReplayableRngMode::Surveying(Box::new(ChoiceSurvey::new(scope)));
+    }
+
+    /// Returns the choices that the [survey](Self::survey) has kept, in order of time.
+    pub fn take_survey(&mut self) -> Vec<SurveyedChoice> {
+        let ReplayableRngMode::Surveying(survey) = std::mem::take(&mut self.mode) else {
+            return Vec::new();
+        };
+        survey.finish(&self.subjects)
     }
 
     /// Returns the choices of the [replayed](Self::follow) schedule that the run has not used.
@@ -232,7 +251,8 @@ impl RandomChooser {
             ReplayableRngMode::Replaying(replay) => replay.unmet(&self.subjects),
             ReplayableRngMode::Seeded
             | ReplayableRngMode::Recording(_)
-            | ReplayableRngMode::Importing(_) => Vec::new(),
+            | ReplayableRngMode::Importing(_)
+            | ReplayableRngMode::Surveying(_) => Vec::new(),
         };
         if let Some(overrides) = &self.overrides {
             unmet.extend(overrides.unmet().cloned());
@@ -288,6 +308,24 @@ impl RandomChooser {
         answer: impl FnOnce(u64) -> u64,
     ) -> u64 {
         let spec = || RandomChoiceSpec::number(most, DefaultChoice::Always(0));
+        self.ask(stream, topic, spec, answer)
+    }
+
+    /// Like [`number`](Self::number), for a count of events in a row, each of which has
+    /// `probability`.
+    #[inline(always)]
+    pub fn repeats(
+        &mut self,
+        stream: StreamId,
+        topic: impl Into<RandomChoicePurpose>,
+        (probability, most): (Probability, u64),
+        answer: impl FnOnce(u64) -> u64,
+    ) -> u64 {
+        let spec = || {
+            let mut spec = RandomChoiceSpec::number(most, DefaultChoice::Always(0));
+            spec.tail = Some(ChoiceTail::Repeats(probability));
+            spec
+        };
         self.ask(stream, topic, spec, answer)
     }
 
@@ -351,8 +389,7 @@ impl RandomChooser {
         topic: impl Into<RandomChoicePurpose>,
         distribution: &Distribution,
     ) -> Duration {
-        let median = || distribution.sample(1 << 63);
-        let spec = || RandomChoiceSpec::duration((Duration::ZERO, MAX_DELAY), median());
+        let spec = || RandomChoiceSpec::sample(distribution);
         let drawn = distribution.sample(self.draw(stream));
         Duration(self.apply_schedule(stream, topic, spec, drawn.0))
     }
@@ -383,7 +420,8 @@ impl RandomChooser {
             ReplayableRngMode::Seeded => drawn,
             ReplayableRngMode::Recording(_)
             | ReplayableRngMode::Replaying(_)
-            | ReplayableRngMode::Importing(_) => self.by_name(stream, topic.into(), spec(), drawn),
+            | ReplayableRngMode::Importing(_)
+            | ReplayableRngMode::Surveying(_) => self.by_name(stream, topic.into(), spec(), drawn),
         }
     }
 
@@ -469,6 +507,10 @@ impl RandomChooser {
                 let scheduled = replay.answer(subject, topic, spec, drawn);
                 overridden.unwrap_or(scheduled)
             }
+            ReplayableRngMode::Surveying(survey) => {
+                survey.add((self.now, subject), topic, (spec, drawn), &self.subjects);
+                drawn
+            }
             // An older schedule lists values by position. Recording them gives them names.
             ReplayableRngMode::Importing(LegacyScheduleImport { streams, recording }) => {
                 let stream = streams.get(&self.names[index].name);
@@ -485,9 +527,6 @@ impl RandomChooser {
         }
     }
 }
-
-/// The longest delay that a schedule can specify: the maximum length of a run.
-const MAX_DELAY: Duration = Duration::secs(3_600);
 
 /// Maps a uniform `u64` to `0..n` by multiplication.
 #[inline]

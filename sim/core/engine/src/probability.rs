@@ -18,6 +18,11 @@ impl Probability {
         Probability(((parts as u128) << 64).div_euclid(1_000_000) as u64)
     }
 
+    /// Returns the number of draws for each one in which the event occurs, rounded down.
+    pub fn one_in(self) -> u64 {
+        u64::MAX.checked_div(self.0).unwrap_or(u64::MAX)
+    }
+
     /// Returns the probability in units of 2⁻⁶⁴, for comparison with raw draws.
     #[inline]
     pub const fn raw(self) -> u64 {

@@ -7,11 +7,19 @@ use std::collections::BTreeMap;
 use compact_str::CompactString;
 
 use crate::choice::{ChoiceValue, RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule};
+use crate::distribution::Distribution;
+use crate::survey::ChoiceTail;
 use crate::time::{Duration, Time};
 
 /// An interned subject of choices, such as `app/0`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct ChoiceSubjectId(u32);
+
+impl ChoiceSubjectId {
+    pub fn index(self) -> usize {
+        self.0 as usize
+    }
+}
 
 /// The value of a choice that a schedule omits.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -30,6 +38,7 @@ pub(super) struct RandomChoiceSpec {
     /// The inclusive bounds. Replayed values are clamped, since a schedule may come from another
     /// version of the scenario.
     range: (u64, u64),
+    pub tail: Option<ChoiceTail>,
 }
 
 /// The unit of a choice's value.
@@ -84,7 +93,7 @@ impl RandomDrawCounts {
         subject: ChoiceSubjectId,
         topic: RandomChoicePurpose,
     ) -> RandomChoiceKey {
-        let index = subject.0 as usize;
+        let index = subject.index();
         if self.0.len() <= index {
             self.0.resize(index + 1, RandomDrawsPerSubject::default());
         }
@@ -123,9 +132,13 @@ impl ChoiceSubjectTable {
         subject
     }
 
-    fn choice_name(&self, key: RandomChoiceKey, what: &str) -> RandomChoiceName {
+    pub fn name(&self, subject: ChoiceSubjectId) -> &str {
+        &self.names[subject.index()]
+    }
+
+    pub fn choice_name(&self, key: RandomChoiceKey, what: &str) -> RandomChoiceName {
         RandomChoiceName {
-            subject: self.names[key.subject.0 as usize].clone(),
+            subject: self.names[key.subject.index()].clone(),
             what: what.into(),
             part: key.part,
             number: key.number,
@@ -223,9 +236,9 @@ impl ReplayedTopic {
     fn take(&mut self, key: RandomChoiceKey, spec: RandomChoiceSpec) -> Option<u64> {
         let index = self.choices.binary_search_by_key(&key, |choice| choice.key);
         let choice = &mut self.choices[index.ok()?];
-        let value = spec.unit.to_raw_value(choice.answer)?;
+        let value = spec.accept(choice.answer)?;
         choice.used = true;
-        Some(value.clamp(spec.range.0, spec.range.1))
+        Some(value)
     }
 }
 
@@ -267,7 +280,7 @@ impl ScheduleReplayState {
                 });
             }
 
-            let index = subject.0 as usize;
+            let index = subject.index();
             given.resize_with(given.len().max(index + 1), Vec::new);
             let what = first.what.clone();
             given[index].push(ReplayedTopic { what, choices });
@@ -288,7 +301,7 @@ impl ScheduleReplayState {
         spec: RandomChoiceSpec,
         drawn: u64,
     ) -> u64 {
-        let topics = self.given.get_mut(subject.0 as usize);
+        let topics = self.given.get_mut(subject.index());
         let topics = topics.map_or(&mut [][..], Vec::as_mut_slice);
         // Most subjects are not in the schedule, so their draws need no counting.
         if topics.is_empty()
@@ -333,6 +346,7 @@ impl RandomChoiceSpec {
             unit: ChoiceValueUnit::One,
             default,
             range: (0, most),
+            tail: None,
         }
     }
 
@@ -345,7 +359,33 @@ impl RandomChoiceSpec {
             unit: ChoiceValueUnit::Nanoseconds,
             default: DefaultChoice::Always(default.0),
             range: (shortest.0, longest.0),
+            tail: None,
         }
+    }
+
+    /// Describes a sample of `distribution`. A schedule may give it any value up to the maximum
+    /// length of a run.
+    #[inline(never)]
+    pub fn sample(distribution: &Distribution) -> RandomChoiceSpec {
+        const MAX_DELAY: Duration = Duration::secs(3_600);
+
+        let median = distribution.sample(1 << 63);
+        let long = distribution.sample(u64::MAX - u64::MAX / ChoiceTail::LONG_ONE_IN);
+        RandomChoiceSpec {
+            tail: Some(ChoiceTail::Long(long)),
+            ..RandomChoiceSpec::duration((Duration::ZERO, MAX_DELAY), median)
+        }
+    }
+
+    /// Returns the nearest value in the range, unless `value` has another unit.
+    pub(crate) fn accept(&self, value: ChoiceValue) -> Option<u64> {
+        let value = self.unit.to_raw_value(value)?;
+        Some(value.clamp(self.range.0, self.range.1))
+    }
+
+    /// Gives `value` the unit of this choice.
+    pub(crate) fn with_unit(&self, value: u64) -> ChoiceValue {
+        self.unit.to_choice_value(value)
     }
 
     /// Returns the value `offset` above the lower bound, capped at the upper bound.

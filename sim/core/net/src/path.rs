@@ -314,7 +314,7 @@ impl PathTable {
                 .counted_with(DELAYS[direction.index()])
                 .part_of(conn.number());
             let draw = |raw| u64::from(consecutive_losses(raw, probability));
-            chooser.number(stream, topic, u64::from(MAX_LOSSES), draw) as u32
+            chooser.repeats(stream, topic, (probability, MAX_LOSSES.into()), draw) as u32
         };
 
         // An instant path makes the same draws, so that it shifts none of the later ones.

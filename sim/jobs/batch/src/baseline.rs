@@ -35,6 +35,8 @@ pub struct FindingsOfReport {
     unclassified: BTreeSet<FindingSignature>,
     /// The owners of the causes. It is empty if the report has none that can be compared.
     owners: Vec<OwnedCause>,
+    /// The checks that have flagged only aimed runs.
+    rare_checks: Vec<CheckId>,
     /// The harm of a typical affected run.
     pub harm: HarmFigures,
     /// True if the sweep was stopped before its last seed.
@@ -127,11 +129,18 @@ impl FindingsOfReport {
         if report.model == MODEL {
             findings.owners = report.owners.iter().cloned().collect();
         }
+        findings.rare_checks = report.rare_findings().iter().map(|it| it.check).collect();
         findings.harm = typical_harm(report);
 
         let seeds = report.seeds.to_string().parse::<Seeds>();
         findings.is_incomplete = seeds.is_ok_and(|seeds| report.seeds.done < seeds.count());
         findings
+    }
+
+    /// Returns whether `check` has flagged any run, whether ordinary or aimed.
+    pub fn has_check(&self, check: CheckId) -> bool {
+        let mut ordinary = self.findings.keys();
+        self.rare_checks.contains(&check) || ordinary.any(|it| it.signature.check == check)
     }
 
     /// Returns the runs of each owner of the finding `same`, with the identity that it has there.

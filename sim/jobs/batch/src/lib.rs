@@ -58,7 +58,7 @@ pub use swarm::{FaultSearchOptions, swarm};
 
 pub use rebound_pool::observer::Interruption;
 pub use rebound_pool::{
-    Error, ProgressListener, Seeds, Shard, SweepOptions, SweepProgress, SweepResult,
+    Error, ProgressListener, Seeds, Shard, SweepOptions, SweepProgress, SweepResult, aim,
     available_threads, files, memo, panics, pool, sample, sweep, verify,
 };
 use rebound_pool::{checkpoint, error, memory_limit, observer, run_spec, seeds};

@@ -4,9 +4,11 @@
 //! - [`pool`] runs many on threads, each with its own world, and [`panics`] catches their panics.
 //!   Jobs share results through [`memo`].
 //! - [`sweep()`] sums the runs of a range of [`seeds`], whose default size [`sample`] decides.
+//! - [`aim`] spends a part of that sample on coincidences that ordinary seeds seldom have.
 //! - [`checkpoint`] saves the results of a job so far, through [`files`].
 //! - [`sinks`] measure a run from its events.
 
+pub mod aim;
 pub mod checkpoint;
 pub mod error;
 pub mod files;

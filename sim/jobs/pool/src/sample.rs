@@ -10,6 +10,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 
+use crate::aim::can_aim;
 use crate::run_spec::RunSpec;
 use crate::seeds::Seeds;
 
@@ -22,6 +23,48 @@ const PROBE_SEEDS: u64 = 4;
 const CONCLUSIVE_SEEDS: usize = 6;
 /// The events that take as long as one virtual second of one real process.
 const EVENTS_PER_REAL_SECOND: u64 = 4_000;
+
+/// The fewest runs of a sweep's default sample, before it is divided.
+const MIN_RUNS_OF_SWEEP: u64 = 100;
+
+/// The fewest runs of a search by aimed runs. Two of them prepare the others.
+const MIN_AIMED_BUDGET: u64 = 10;
+
+/// Returns the seeds that the whole budget of a sweep pays for.
+pub fn seeds_of_sweep(plan: &Arc<Plan>, version: &'static Behaviour) -> Seeds {
+    SampleBudget::new(1, MIN_RUNS_OF_SWEEP).seeds([(plan, version)])
+}
+
+/// A sample that is divided between ordinary seeds and aimed runs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AimedSample {
+    /// The ordinary seeds.
+    pub seeds: Seeds,
+    /// The [budget](crate::aim::AimOptions::budget) of the aimed runs, or zero for none.
+    pub aimed_budget: u64,
+}
+
+impl AimedSample {
+    /// Returns the default sample of a sweep.
+    pub fn of_sweep(plan: &Arc<Plan>, version: &'static Behaviour) -> AimedSample {
+        AimedSample::divide(seeds_of_sweep(plan, version), plan, 0)
+    }
+
+    /// Divides `whole`, and leaves at least `min_seeds` ordinary ones. The parts add up to less,
+    /// because an aimed run is observed, and so slower.
+    pub fn divide(whole: Seeds, plan: &Plan, min_seeds: u64) -> AimedSample {
+        if !can_aim(plan) {
+            return AimedSample {
+                seeds: whole,
+                aimed_budget: 0,
+            };
+        }
+        AimedSample {
+            seeds: Seeds(0..min_seeds.max(whole.count() * 7 / 100 * 10)),
+            aimed_budget: MIN_AIMED_BUDGET.max(whole.count() * 16 / 100),
+        }
+    }
+}
 
 /// The share of a command's budget that each of its rows gets. A row is a scenario under a version.
 #[derive(Copy, Clone, Debug)]

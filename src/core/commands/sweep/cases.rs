@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_advice::report::FindingFix;
-use rebound_sim::results::CheckId;
+use rebound_sim::results::{CheckId, RareFinding};
 use rebound_trial::judge::{Tolerance, verdict};
 
 use super::featured::FeaturedRun;
 use super::finished::FinishedSweep;
-use super::text::{add_causes, current_plan, figures, seed_to_inspect};
+use super::text::{add_causes, current_plan, featured_seed, figures, seed_to_inspect};
 use crate::output::ReportView;
 use crate::render::ci::{CiAssertionKind, CiCase, CiReport, Reproducer, SourceLocation};
 use crate::render::report::{model_note, sweep_page};
@@ -111,6 +111,14 @@ impl FinishedSweep<'_> {
                 .and_then(|seed| self.reproducer(seed, vec![check]));
         }
 
+        if let Some(rare) = self.rare_findings().find(|rare| rare.check == check) {
+            case = self
+                .pending_case()
+                .for_check(check, Some(rare.describe(runs)));
+            case.status = verdict([self.objection_to(rare)], Tolerance::Known).into();
+            case.reproducer = self.aimed_reproducer(rare);
+        }
+
         // A finding's `course` is its status relative to the `--since` reports, such as new.
         let followed = self
             .followed
@@ -145,7 +153,10 @@ impl FinishedSweep<'_> {
                 verdicts(self.report)
             ),
             details,
-            reproducer: seed.and_then(|seed| self.reproducer(seed, CheckId::ALL.to_vec())),
+            reproducer: match self.rare_findings().next() {
+                Some(rare) if featured_seed(self).is_none() => self.aimed_reproducer(rare),
+                Some(_) | None => seed.and_then(|it| self.reproducer(it, CheckId::ALL.to_vec())),
+            },
             ..self.pending_case()
         }
     }
@@ -158,6 +169,16 @@ impl FinishedSweep<'_> {
             plan: Arc::clone(plan),
             version: self.version,
             checks,
+        })
+    }
+
+    fn aimed_reproducer(&self, rare: &RareFinding) -> Option<Reproducer> {
+        let case = self.run_of(rare)?;
+        Some(Reproducer {
+            seed: case.seed,
+            plan: case.plan,
+            version: self.version,
+            checks: vec![rare.check],
         })
     }
 

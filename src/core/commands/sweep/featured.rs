@@ -26,9 +26,11 @@ pub struct FeaturedRun {
 impl FeaturedRun {
     /// Repeats the seed that the text points to, since a sweep keeps no explanations.
     pub fn of(finished: &FinishedSweep<'_>) -> Option<FeaturedRun> {
-        let seed = featured_seed(finished)?;
-        let plan = Arc::clone(finished.plan?);
-        let case = RunSpec::new(plan, finished.version, seed).recorded().ok()?;
+        let case = match featured_seed(finished) {
+            Some(seed) => RunSpec::new(Arc::clone(finished.plan?), finished.version, seed),
+            None => finished.featured_aimed_run()?,
+        };
+        let case = case.recorded().ok()?;
 
         let mut worst = WorstOutages::new(&case.plan, None);
         let report = case.run(&mut worst).ok()?;
@@ -48,10 +50,6 @@ impl FeaturedRun {
             report,
             explanation,
         })
-    }
-
-    pub fn seed(&self) -> u64 {
-        self.case.seed
     }
 
     /// Returns its longest outage, if that is long enough to explain.

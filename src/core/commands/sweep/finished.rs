@@ -6,8 +6,9 @@ use std::sync::Arc;
 use rebound_batch::baseline::FindingBaselineStatus::{Ongoing, Regressed};
 use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport, follow};
 use rebound_batch::sweep_growth::find_growths;
-use rebound_batch::{Seeds, SweepProgress};
-use rebound_sim::results::{CheckId, Owner, SweepReport, Verdict};
+use rebound_batch::verify::RunSpec;
+use rebound_batch::{Seeds, SweepProgress, aim};
+use rebound_sim::results::{CheckId, Owner, RareFinding, SweepReport, Verdict};
 use rebound_sim::scenario::programs::{ProgramReport, split_program_option};
 use rebound_sim::scenario::{Plan, replay_command, scenario_arguments, shell_path};
 use rebound_sim::valkey::Behaviour;
@@ -41,6 +42,8 @@ pub struct FinishedSweep<'a> {
     pub progress: Option<&'a SweepProgress>,
     /// The status of each finding relative to the `--since` reports.
     pub followed: Vec<FindingWithStatus>,
+    /// The checks of the rare findings that one of those reports has too.
+    pub known_rare_checks: Vec<CheckId>,
     /// The growths of harm since the latest of those reports.
     pub growths: Vec<RowHarmChange>,
     /// True if another model version wrote that report.
@@ -62,9 +65,12 @@ impl<'a> FinishedSweep<'a> {
             [] => Vec::new(),
             earlier => follow(earlier, &FindingsOfReport::of_sweep(report)),
         };
+        let rare_checks = report.rare_findings().iter().map(|rare| rare.check);
+        let is_known = |check: &CheckId| earlier.iter().any(|it| it.has_check(*check));
         FinishedSweep {
             plan,
             version,
+            known_rare_checks: rare_checks.filter(is_known).collect(),
             requested: None,
             seeds,
             fail_on: None,
@@ -208,7 +214,7 @@ impl<'a> FinishedSweep<'a> {
 
     /// Returns the overall verdict. An incomplete sweep without findings is inconclusive.
     pub fn verdict(&self) -> Verdict {
-        if self.report.verdicts.flagged > 0 {
+        if self.report.is_flagged() {
             Verdict::Flagged
         } else if self.is_conclusive() {
             Verdict::Clean
@@ -252,10 +258,34 @@ impl<'a> FinishedSweep<'a> {
             objections.extend(self.objections_since(&CheckId::ALL));
         }
 
+        objections.extend(self.rare_findings().map(|rare| self.objection_to(rare)));
         if !self.is_conclusive() || report.steps.iter().any(|step| step.failed > 0) {
             objections.push(Objection::Doubt);
         }
         objections
+    }
+
+    /// Returns the findings of aimed runs that count under `--fail-on`.
+    pub(super) fn rare_findings(&self) -> impl Iterator<Item = &'a RareFinding> {
+        let findings = self.report.rare_findings().iter();
+        findings.filter(|rare| rare.counts(self.fail_on))
+    }
+
+    pub(super) fn objection_to(&self, rare: &RareFinding) -> Objection {
+        Objection::of_failure(self.known_rare_checks.contains(&rare.check))
+    }
+
+    /// Returns the run that has `rare`, if this build can reproduce it.
+    pub(super) fn run_of(&self, rare: &RareFinding) -> Option<RunSpec> {
+        aim::run_of(rare, text::current_plan(self)?, self.version).ok()
+    }
+
+    /// Returns the aimed run to explain, if no ordinary seed is.
+    pub(super) fn featured_aimed_run(&self) -> Option<RunSpec> {
+        if text::featured_seed(self).is_some() {
+            return None;
+        }
+        self.run_of(self.rare_findings().next()?)
     }
 
     /// Returns the objections that the baseline raises to the findings of `checks`, and to the harm.

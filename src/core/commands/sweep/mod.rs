@@ -14,9 +14,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use rebound_batch::SweepOptions;
 use rebound_batch::check::FileLocation;
-use rebound_batch::sample::SampleBudget;
-use rebound_batch::{Seeds, SweepOptions};
+use rebound_batch::sample::AimedSample;
 use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::{Plan, ScenarioError};
 use rebound_sim::valkey::Behaviour;
@@ -32,9 +32,6 @@ use crate::output::Output;
 use crate::progress;
 use crate::render::ci::{CiAssertionKind, CiCase, CiReport, SourceLocation};
 use swarm::SwarmArguments;
-
-/// The fewest seeds of a default sample.
-const MIN_SEEDS: u64 = 100;
 
 /// Arguments of `rebound sweep`.
 #[derive(Args)]
@@ -93,13 +90,19 @@ fn sweep_and_print(
 ) -> Result<Exit, Failure> {
     let (plan, version) = load(arguments, ci_report)?;
     // With `--shard`, `part_of` is the whole range, of which `seeds` is one part.
-    let (seeds, part_of) = arguments.seeds.resolve(|| default_seeds(&plan, version))?;
+    let mut aimed_budget = 0;
+    let (seeds, part_of) = arguments.seeds.resolve(|| {
+        let sample = AimedSample::of_sweep(&plan, version);
+        aimed_budget = sample.aimed_budget;
+        sample.seeds
+    })?;
     let earlier = arguments.baseline.load(&plan.name)?;
     let options = SweepOptions {
         plan,
         version,
         seeds,
         part_of,
+        aimed_budget,
         threads: arguments.jobs.threads(),
         resume: arguments.seeds.resume.clone(),
         verify: arguments.verify,
@@ -130,10 +133,6 @@ fn sweep_and_print(
     finished.print(wants_fix, ci_report, out)?;
     result.saved?;
     Ok(finished.exit(&arguments.baseline))
-}
-
-fn default_seeds(plan: &Arc<Plan>, version: &'static Behaviour) -> Seeds {
-    SampleBudget::new(1, MIN_SEEDS).seeds([(plan, version)])
 }
 
 /// Loads the scenario and the behaviour. An invalid scenario also becomes a CI case with its

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use itertools::Itertools;
+use rebound_batch::sample::seeds_of_sweep;
 use rebound_batch::swarm::{
     CoverageReport, FaultSearchFailure, FaultSearchFinding, FaultSearchReport, MinimalFaultSet,
 };
@@ -12,9 +13,9 @@ use rebound_batch::{FaultSearchOptions, files};
 use rebound_sim::results::{Owner, SweepReport};
 use rebound_sim::scenario::scenario_arguments;
 
+use super::Arguments;
 use super::finished::FinishedSweep;
 use super::text::{figures, list_warnings};
-use super::{Arguments, default_seeds};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
@@ -57,7 +58,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         files::prepare_folder(folder)?;
     }
 
-    let (seeds, _) = arguments.seeds.resolve(|| default_seeds(&plan, version))?;
+    let (seeds, _) = arguments.seeds.resolve(|| seeds_of_sweep(&plan, version))?;
     let options = FaultSearchOptions {
         version,
         plan,

@@ -20,7 +20,7 @@ use crate::render::text::summary::owners::excuse;
 use crate::render::text::summary::{
     Abbreviations, OneScreenReport, PartRank, SummaryOpening, warnings, worst_seed,
 };
-use crate::render::text::sweep::{self, SweepFigures};
+use crate::render::text::sweep::{self, ExplainedRun, SweepFigures};
 use crate::render::text::{baseline, fix, programs};
 
 /// Returns the whole document. For a flagged sweep, the last line is a replay command.
@@ -54,6 +54,12 @@ pub fn document(
             layout.required(line(format!("To see the events of seed {seed}:")));
         }
         layout.required(command(finished.replay(seed)));
+    } else if let Some(case) = finished.featured_aimed_run() {
+        if !view.is_quiet {
+            add_commands_of_flagged(&mut layout, &case.plan, case.seed, finished, fix);
+            layout.required(line("To see the events of the aimed run:"));
+        }
+        layout.required(command(case.replay()));
     }
     layout.render(view)
 }
@@ -66,12 +72,15 @@ pub fn add_causes(
     featured: Option<&FeaturedRun>,
     fix: Option<&FindingFix>,
 ) {
-    let seed = featured.map(FeaturedRun::seed);
+    let explained = featured.and_then(|_| match featured_seed(finished) {
+        Some(seed) => Some(ExplainedRun::Seed(seed)),
+        None => finished.rare_findings().next().map(ExplainedRun::Aimed),
+    });
     let outage = featured.and_then(FeaturedRun::outage);
     layout.required(sweep::opening(
         finished.report,
         finished.seeds.count(),
-        seed,
+        explained,
         outage.as_ref(),
     ));
 
@@ -108,14 +117,33 @@ fn add_next_commands(
         return layout.required(is_flagged.then(gap));
     };
 
-    layout.required(gap() + fix::next_command(fix));
+    if is_flagged {
+        add_commands_of_flagged(layout, plan, seed, finished, fix);
+    } else if finished.rare_findings().next().is_none() {
+        layout.required(gap() + to_explain(plan, seed, finished));
+    }
+}
+
+fn to_explain(plan: &Plan, seed: u64, finished: &FinishedSweep<'_>) -> Document {
     let options = finished.version.options();
     let run = format!("rebound run {} --seed {seed} {options}", plan.arguments());
-    let explain = next_command(format!("To explain seed {seed}:"), run);
-    if !is_flagged {
-        return layout.required(explain);
+    if featured_seed(finished).is_none() && finished.rare_findings().next().is_some() {
+        next_command("To explain the aimed run:", run)
+    } else {
+        next_command(format!("To explain seed {seed}:"), run)
     }
-    layout.optional(PartRank::NextCommand, explain);
+}
+
+/// Adds the commands that try the fix, and that explain and keep the featured run.
+fn add_commands_of_flagged(
+    layout: &mut OneScreenReport,
+    plan: &Plan,
+    seed: u64,
+    finished: &FinishedSweep<'_>,
+    fix: Option<&FindingFix>,
+) {
+    layout.required(gap() + fix::next_command(fix));
+    layout.optional(PartRank::NextCommand, to_explain(plan, seed, finished));
     layout.required(command_line::to_find_delays(plan, seed, finished.version));
 
     if let Some(keep) = command_line::to_keep_seed(plan, seed, finished.version) {

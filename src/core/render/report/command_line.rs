@@ -1,7 +1,7 @@
 //! Builds the `rebound` command lines that reports show for reproducing a seed.
 
 use rebound_batch::verify::RunSpec;
-use rebound_sim::results::{RunReport, SweepReport, Verdict};
+use rebound_sim::results::{RareFinding, RunReport, SweepReport, Verdict};
 use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::{Plan, scenario_arguments, shell_word};
 use rebound_sim::valkey::Behaviour;
@@ -17,6 +17,13 @@ pub fn scenario(path: &str, name: &str, overrides: &[String]) -> String {
 /// Returns `rebound COMMAND` for a seed of a sweep.
 pub fn for_seed_of(command: &str, report: &SweepReport, seed: &str) -> String {
     for_seed(command, &scenario_of(report), seed, &report.version)
+}
+
+/// Returns the command that replays the aimed run of a sweep's finding.
+pub fn for_aimed_run(report: &SweepReport, rare: &RareFinding) -> String {
+    let overrides = [&report.overrides[..], &rare.set].concat();
+    let scenario = scenario(&report.scenario_path, &report.scenario, &overrides);
+    for_seed("replay", &scenario, &rare.seed, &report.version)
 }
 
 /// Returns the shell words for a sweep's scenario.

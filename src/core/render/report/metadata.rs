@@ -156,6 +156,9 @@ fn of_check(kind: String, report: &CheckReport) -> ReportIndexColumns {
 fn sweep_result(report: &SweepReport) -> String {
     let all = count(report.verdicts.total(), "run");
     match sweep::verdict(report) {
+        Verdict::Flagged if report.verdicts.flagged == 0 => {
+            format!("flagged: an aimed run, and none of {all}")
+        }
         Verdict::Flagged => format!("flagged: {} of {all}", grouped(report.verdicts.flagged)),
         Verdict::Inconclusive => format!("inconclusive: {all}, none flagged"),
         Verdict::Clean => format!("clean: {all}"),

@@ -2,7 +2,9 @@
 
 use itertools::Itertools;
 use rebound_batch::explain::ExplainedOutage;
-use rebound_sim::results::{ChainLengthBucket, SweepReport, TruncatedSeedList, Verdict};
+use rebound_sim::results::{
+    ChainLengthBucket, CheckId, RareFinding, SweepReport, TruncatedSeedList, Verdict,
+};
 use rebound_sim::scenario::programs::ProgramReport;
 
 use super::format::{
@@ -10,14 +12,16 @@ use super::format::{
     unvalidated_row,
 };
 use super::summary::owners::owner_names;
-use super::summary::{OneScreenReport, PartRank, SummaryOpening, findings, worst_seed};
+use super::summary::{
+    OneScreenReport, PartRank, SummaryOpening, findings, worst_check, worst_seed,
+};
 use super::{latency, programs};
 use crate::output::{ReportView, Style};
 use crate::render::document::{
-    Cell, Document, RichText, Table, fact, fact_with, gap, line, next_command, paragraph,
+    Cell, Document, RichText, Table, command, fact, fact_with, gap, line, next_command, paragraph,
     paragraphs,
 };
-use crate::render::report::command_line::for_seed_of;
+use crate::render::report::command_line::{for_aimed_run, for_seed_of};
 
 /// The most seeds that a row names without `--verbose`.
 const BRIEF_SEEDS: usize = 10;
@@ -32,11 +36,18 @@ pub struct SweepFigures<'a> {
     pub programs: Vec<ProgramReport>,
 }
 
-/// Returns the caveats and the harm. The `featured` seed and its `outage` are explained after them.
+/// The run of a sweep that its document explains.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum ExplainedRun<'a> {
+    Seed(u64),
+    Aimed(&'a RareFinding),
+}
+
+/// Returns the caveats and the harm. The `featured` run and its `outage` are explained after them.
 pub fn opening(
     report: &SweepReport,
     requested_seeds: u64,
-    featured: Option<u64>,
+    featured: Option<ExplainedRun<'_>>,
     outage: Option<&ExplainedOutage>,
 ) -> Document {
     let mut opening = SummaryOpening::of_sweep(report, outage);
@@ -46,12 +57,48 @@ pub fn opening(
             .caveats
             .insert(0, format!("The sweep is incomplete ({done})."));
     }
-    if let Some(seed) = featured {
+    if let Some(ExplainedRun::Seed(seed)) = featured {
         opening.impact += &format!(" Seed {seed} is explained below.");
     }
-    paragraphs(opening.caveats).classed("caveat")
-        + paragraph(opening.impact).classed("answer")
-        + opening.tested.map(paragraph)
+
+    let ordinary = paragraph(opening.impact).classed("answer");
+    let rare = rare_findings(report, featured);
+    let harm_of = |check: CheckId| check.description().harm;
+    let worst_rare = report
+        .rare_findings()
+        .first()
+        .map(|rare| harm_of(rare.check));
+    let is_ordinary_worse = worst_check(report).is_some_and(|it| Some(harm_of(it)) <= worst_rare);
+    let harm = if is_ordinary_worse {
+        ordinary + rare
+    } else {
+        rare + ordinary
+    };
+    paragraphs(opening.caveats).classed("caveat") + harm + opening.tested.map(paragraph)
+}
+
+/// Returns a paragraph for each aimed run with a rare finding. Unless the run is `featured`, the
+/// command that replays it follows.
+fn rare_findings(report: &SweepReport, featured: Option<ExplainedRun<'_>>) -> Document {
+    let mut document = Document::default();
+    let runs = report.rare_findings().iter();
+    for rare in runs.unique_by(|rare| (&rare.seed, &rare.set)) {
+        let is_of_run = |other: &&RareFinding| other.seed == rare.seed && other.set == rare.set;
+        let of_run: Vec<_> = report.rare_findings().iter().filter(is_of_run).collect();
+
+        let mut text = rare.describe(report.seeds.done);
+        if of_run.len() > 1 {
+            let checks = of_run[1..].iter().map(|other| other.check.name());
+            text += &format!(" It also has {}.", checks.format(", "));
+        }
+
+        if (of_run.iter()).any(|it| featured == Some(ExplainedRun::Aimed(it))) {
+            document += paragraph(text + " It is explained below.").classed("answer");
+        } else {
+            document += paragraph(text).classed("answer") + command(for_aimed_run(report, rare));
+        }
+    }
+    document
 }
 
 impl SweepFigures<'_> {
@@ -90,6 +137,11 @@ impl SweepFigures<'_> {
         let done = RichText::styled(style, seeds_done(report, self.requested_seeds));
         layout.optional(PartRank::Figures, fact_with("seeds", line(done)));
         layout.optional(PartRank::Figures, fact("verdicts", verdicts(report)));
+        if let Some(aimed) = &report.aimed {
+            let findings = count(aimed.findings.len() as u64, "rare finding");
+            let runs = format!("{}, {findings}", count(aimed.runs, "run"));
+            layout.optional(PartRank::Figures, fact("aimed", runs));
+        }
 
         let steps = report.steps.iter().map(|step| {
             let applied = grouped(step.applied);
@@ -123,7 +175,7 @@ pub fn hashes(view: ReportView, report: &SweepReport) -> Document {
 /// flagged.
 pub fn verdict(report: &SweepReport) -> Verdict {
     let verdicts = &report.verdicts;
-    if verdicts.flagged > 0 {
+    if report.is_flagged() {
         Verdict::Flagged
     } else if verdicts.inconclusive > 0 || report.seeds.done < requested_seeds(report) {
         Verdict::Inconclusive

@@ -91,6 +91,23 @@ fn first_key(spec: &ClientSpec, client: ClientId, class: u32) -> u32 {
 }
 
 impl ClientSpec {
+    /// Returns the slot of the command that a client generates from these values of its choices
+    /// `kind` and `key`. Outside a cluster, and for a command without a key, there is none.
+    pub fn slot_of_choices(&self, client: ClientId, kind: u64, key: u32) -> Option<HashSlot> {
+        use WorkloadCommandKind::*;
+        let first = match self.mix.select_command(kind) {
+            Get | Set | Del | MGet | Multi | Eval | EvalSet => first_key(self, client, 0),
+            Incr => first_key(self, client, 1),
+            BlPop | LPush => first_key(self, client, 2),
+            SSubscribe | SPublish => 0,
+            Subscribe | Publish | Ping => return None,
+        };
+        Some(HashSlot::of_key(
+            first.wrapping_add(key),
+            self.keys_per_tag?,
+        ))
+    }
+
     /// Returns the keys and shard channels by which the commands of a client are routed.
     pub fn routed_keys(&self, client: ClientId) -> impl Iterator<Item = u32> + use<> {
         let mix = &self.workload.mix;

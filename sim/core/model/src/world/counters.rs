@@ -16,6 +16,8 @@ pub(super) struct RunCounters {
     pub(super) commands: CommandCounts,
     pub(super) hops: RedirectCounts,
     pub(super) connections: u64,
+    /// The requests that reached a gate, with each command of a transaction.
+    pub(super) requests: u64,
     /// The number of writes that were executed again on the same dataset.
     pub(super) repeated_writes: u64,
     /// By the replica's host.
@@ -31,6 +33,7 @@ impl Default for RunCounters {
                 ..RedirectCounts::default()
             },
             connections: 0,
+            requests: 0,
             repeated_writes: 0,
             resyncs: BTreeMap::new(),
         }
@@ -63,8 +66,8 @@ impl RunCounters {
         match *event {
             ServerEvent::Repeated { .. } => self.repeated_writes += 1,
             ServerEvent::Resync { peer, how } => self.resyncs.entry(peer).or_default().count(how),
-            ServerEvent::Gate { .. }
-            | ServerEvent::Released { .. }
+            ServerEvent::Gate { .. } => self.requests += 1,
+            ServerEvent::Released { .. }
             | ServerEvent::Role { .. }
             | ServerEvent::Failover { .. }
             | ServerEvent::Operator { .. }

@@ -12,7 +12,8 @@ use crate::check::observed::{KeptNodeState, ObservedRun, UnjudgedRun};
 use crate::real::{self, ServerError};
 use crate::trace::{Sink, SinkWithTraceLevel, TraceTape};
 use rebound_engine::{
-    LegacyScheduleStream, RecordedChoice, ReplayFallback, Schedule, StopReason, Time,
+    ChoiceOverride, ChosenValue, LegacyScheduleStream, RecordedChoice, ReplayFallback, Schedule,
+    StopReason, SurveyScope, SurveyedChoice, Time,
 };
 use rebound_scenario::results::{
     BouncedClient, CheckId, ClientGroupTally, JudgedExtent, ReadOrWrite, RunReport,
@@ -170,6 +171,42 @@ impl ScenarioRunner {
             Some(observed) => (report, observed.run.choices.clone()),
             None => (report, self.sched.chooser.take_recording()),
         }
+    }
+
+    /// Runs `seed` as the plan would with an override `choose` for each of `chosen`. The plan must
+    /// have neither programs nor choices of its own.
+    pub fn run_choosing(
+        &mut self,
+        seed: u64,
+        chosen: &[ChosenValue],
+        sink: &mut dyn Sink,
+    ) -> RunReport {
+        self.prepare_choosing(seed, chosen);
+        self.run_and_report(seed, sink)
+            .unwrap_or_else(ServerError::unwind)
+    }
+
+    /// Like [`run_choosing`](Self::run_choosing), and also returns the run's choices in `scope`.
+    pub fn survey(
+        &mut self,
+        seed: u64,
+        chosen: &[ChosenValue],
+        scope: SurveyScope,
+        sink: &mut dyn Sink,
+    ) -> (RunReport, Vec<SurveyedChoice>) {
+        self.prepare_choosing(seed, chosen);
+        self.sched.chooser.survey(scope);
+        let report = self
+            .run_and_report(seed, sink)
+            .unwrap_or_else(ServerError::unwind);
+        (report, self.sched.chooser.take_survey())
+    }
+
+    fn prepare_choosing(&mut self, seed: u64, chosen: &[ChosenValue]) {
+        let mut overrides = self.plan.choice_overrides();
+        overrides.extend(chosen.iter().cloned().map(ChoiceOverride::Choose));
+        self.sched.reset(seed);
+        self.sched.chooser.override_choices(overrides);
     }
 
     /// Converts a positional schedule to named choices by running it. Also returns the number of

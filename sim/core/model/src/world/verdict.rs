@@ -256,6 +256,7 @@ impl TraceRecorder {
             checks_off: plan.checks.turned_off(),
             trace_hash: format!("{:032x}", conclusion.trace_hash),
             events: conclusion.events,
+            requests: Some(self.counters.requests).filter(|requests| *requests > conclusion.events),
             virtual_ns: conclusion.at.nanos(),
             clients: ClientCounts {
                 total: plan.clients().into(),

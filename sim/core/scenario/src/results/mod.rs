@@ -1,5 +1,6 @@
 //! The reports of runs, sweeps and checks, and the tallies from which they are merged.
 
+mod aimed;
 mod cause;
 mod check;
 mod check_coverage;
@@ -37,6 +38,7 @@ pub use crate::scenario::check_config::{
 };
 pub use crate::scenario::check_id::{CheckClass, CheckDescription, CheckEvidence, CheckId, Harm};
 pub use crate::scenario::rule_line::RuleLineCoverage;
+pub use aimed::{AimedRuns, RareFinding};
 pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};
 pub use check::{CheckOutcome, ScenarioTestKind, ScenarioTestResult, ScenarioTestTotals};
 pub use check_coverage::CheckCoverage;
@@ -77,5 +79,5 @@ pub use sweep::{
     ChainLengthBucket, LongRedirectChainSeed, SweepReport, SweepSeedCoverage, TruncatedSeedList,
     VerdictCounts,
 };
-pub use tally::{SeedByChainLength, SeedTraceHash, SweepIdentity, SweepTally};
+pub use tally::{AimedTally, SeedByChainLength, SeedTraceHash, SweepIdentity, SweepTally};
 pub use traffic::{CallCounts, ClientTraffic, RepeatedMessage, UnjudgedRepeat, UnjudgedRepeatKind};

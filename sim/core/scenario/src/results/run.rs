@@ -103,6 +103,10 @@ pub struct RunReport {
     pub trace_hash: String,
     /// The number of events.
     pub events: u64,
+    /// The requests that servers received, with each command of a transaction. Missing unless they
+    /// outnumber the events.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requests: Option<u64>,
     /// Virtual time that passed, in nanoseconds.
     pub virtual_ns: u64,
     /// Clients.
@@ -314,10 +318,12 @@ impl RunReport {
     /// The value of [`RunReport::schema`].
     pub const SCHEMA: &str = "rebound.run/1";
 
-    /// Returns the size of the run for a budget, in events. One event can carry a whole pipeline, each
-    /// of whose commands costs about as much as an event.
+    /// Returns the size of the run for a budget, in events. One event can carry a whole pipeline or
+    /// transaction, each of whose commands costs about as much as an event.
     pub fn effective_events(&self) -> u64 {
-        self.events.max(self.commands.issued)
+        self.requests
+            .unwrap_or(self.events)
+            .max(self.commands.issued)
     }
 
     /// Returns whether the scenario states a rule that applied to no request of this run.

@@ -15,7 +15,7 @@ use super::run::{
 };
 use super::service::ClientGroupReport;
 use super::steps::{BudgetExhaustion, StepSweepSummary};
-use super::{CheckId, NotableRuns, OwnerTally, RunCoverage};
+use super::{AimedRuns, CheckId, NotableRuns, OwnerTally, RareFinding, RunCoverage};
 use crate::scenario::FormerDefaults;
 
 /// The report of a sweep: `rebound sweep --format json`.
@@ -102,6 +102,10 @@ pub struct SweepReport {
     /// the seeds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub coverage: Option<RunCoverage>,
+    /// The aimed runs. Of the other fields, only `coverage` includes them. Missing unless the sweep
+    /// has looked for coincidences.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aimed: Option<AimedRuns>,
     /// Logical commands.
     pub commands: CommandCounts,
     /// Clients of all runs.
@@ -163,6 +167,16 @@ impl SweepReport {
         self.wall_ns = Some(elapsed.as_nanos().try_into().unwrap_or(u64::MAX));
         self.events_per_s = Some(rate(events));
         self.seeds_per_s = Some(rate(seeds));
+    }
+
+    /// Returns the findings that only aimed runs have, the worst harm first.
+    pub fn rare_findings(&self) -> &[RareFinding] {
+        self.aimed.as_ref().map_or(&[], |aimed| &aimed.findings)
+    }
+
+    /// Returns whether an ordinary or an aimed run is flagged.
+    pub fn is_flagged(&self) -> bool {
+        self.verdicts.flagged > 0 || !self.rare_findings().is_empty()
     }
 }
 

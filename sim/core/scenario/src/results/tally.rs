@@ -22,7 +22,7 @@ use super::sweep::{
     ChainLengthBucket, LongRedirectChainSeed, SweepReport, SweepSeedCoverage, TruncatedSeedList,
     VerdictCounts,
 };
-use super::{CheckId, NotableRuns, OwnerTally, RealServersReport, RunCoverage};
+use super::{AimedRuns, CheckId, NotableRuns, OwnerTally, RealServersReport, RunCoverage};
 use crate::scenario::{FormerDefaults, Plan};
 
 /// The maximum length of each list of seeds with trace hashes.
@@ -92,6 +92,18 @@ pub struct SweepTally {
     /// The lowest runs with a stated rule that are not flagged.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     untested: Vec<SeedTraceHash>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    aimed: Option<AimedTally>,
+}
+
+/// The result of a search by aimed runs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AimedTally {
+    /// The runs and their findings, which ordinary seeds may have too.
+    pub runs: AimedRuns,
+    /// The sum of their coverage.
+    pub coverage: RunCoverage,
 }
 
 /// A seed and the hash of its run's trace.
@@ -186,6 +198,23 @@ impl SweepTally {
         self.digest = self.digest.wrapping_add(digest_term(seed, run));
     }
 
+    /// Adds the aimed runs, which a sample has only once.
+    pub fn set_aimed(&mut self, aimed: AimedTally) {
+        self.aimed = Some(aimed);
+    }
+
+    /// Returns whether the tally has its aimed runs.
+    pub fn has_aimed(&self) -> bool {
+        self.aimed.is_some()
+    }
+
+    /// Returns the aimed runs, without the findings that are not rare.
+    fn aimed_report(&self) -> Option<AimedRuns> {
+        let mut aimed = self.aimed.as_ref()?.runs.clone();
+        (aimed.findings).retain(|rare| !self.findings.contains_key(rare.check.name()));
+        Some(aimed)
+    }
+
     /// Adds the client groups of one or more runs.
     pub fn add_groups(&mut self, groups: &[ClientGroupTally]) {
         ClientGroupTally::merge_all(&mut self.groups, groups);
@@ -204,6 +233,7 @@ impl SweepTally {
         keep_lowest(&mut self.untested, other.untested);
         self.untested_runs += other.untested_runs;
         self.coverage.add(&other.coverage);
+        self.aimed = self.aimed.take().or(other.aimed);
         keep_worst(&mut self.worst, other.worst);
 
         add_counts(&mut self.findings, &other.findings);
@@ -365,8 +395,16 @@ impl SweepTally {
         let has_hand_overs = self.runs_with_counted_hand_overs == done
             && (self.hand_overs.total > 0 || self.stated_rule.is_some());
 
-        let coverage = self.coverage.if_complete(done);
-        let verdicts = self.verdicts.of_sample(self.untested_runs, coverage);
+        let mut coverage = self.coverage.if_complete(done).cloned();
+        let mut untested_runs = self.untested_runs;
+        if let Some(coverage) = &mut coverage
+            && let Some(aimed) = &self.aimed
+        {
+            coverage.add(&aimed.coverage);
+            // An aimed run may be the only one that tests the stated rule.
+            untested_runs = 0;
+        }
+        let verdicts = self.verdicts.of_sample(untested_runs, coverage.as_ref());
         let inconclusive = if verdicts == self.verdicts {
             &self.inconclusive
         } else {
@@ -416,7 +454,8 @@ impl SweepTally {
             hops: self.hops.clone(),
             bounces: self.bounces.clone(),
             hand_overs: has_hand_overs.then_some(self.hand_overs),
-            coverage: coverage.cloned(),
+            coverage,
+            aimed: self.aimed_report(),
             commands: self.commands.clone(),
             clients: self.clients.clone(),
             errors: self.errors.clone(),
@@ -587,6 +626,7 @@ mod tests {
         RunReport {
             coverage: None,
             schema: RunReport::SCHEMA.to_owned(),
+            requests: None,
             scenario: "s".to_owned(),
             scenario_hash: "0".repeat(32),
             version: "8.0.1".to_owned(),

@@ -28,8 +28,12 @@ use super::removed_libraries::removed_library;
 use super::resolve::{STANDALONE_PRESET, default_preset};
 use super::syntax::plain_scalar;
 use rebound_client::{Policy, Workload};
+use rebound_engine::ChosenValue;
 use rebound_server::text::{nearest, no_such, quoted};
 use rebound_server::valkey::Config;
+
+/// The key that gives a random choice a value.
+const CHOOSE_KEY: &str = "choose";
 
 /// The settings that follow the word `sentinel` in sentinel.conf, and that the model lacks.
 const SENTINEL_SUBCOMMANDS: [&str; 3] =
@@ -85,6 +89,8 @@ enum OverrideField {
     Defaults,
     /// A part to leave out.
     Without,
+    /// The value of a random choice.
+    Choose,
     /// A key of `server_config`.
     RealServer,
 }
@@ -161,6 +167,17 @@ impl From<Removal> for ScenarioOverride {
             target: None,
             key: Removal::KEY.to_owned(),
             value: removal.to_string(),
+            secrets: Vec::new(),
+        }
+    }
+}
+
+impl From<&ChosenValue> for ScenarioOverride {
+    fn from(chosen: &ChosenValue) -> ScenarioOverride {
+        ScenarioOverride {
+            target: None,
+            key: CHOOSE_KEY.to_owned(),
+            value: chosen.to_string(),
             secrets: Vec::new(),
         }
     }
@@ -297,6 +314,12 @@ impl ScenarioOverride {
         value.parse().ok()
     }
 
+    /// Returns the value that this gives to a random choice, if it is such an override and valid.
+    pub fn chosen_value(&self) -> Option<ChosenValue> {
+        let value = (self.key == CHOOSE_KEY).then_some(&self.value)?;
+        value.parse().ok()
+    }
+
     fn removed_step(&self) -> Option<usize> {
         match self.removal() {
             Some(Removal::Step(index)) if self.target.is_none() => Some(index),
@@ -308,6 +331,9 @@ impl ScenarioOverride {
         let key = self.key.as_str();
         if key == Removal::KEY {
             return OverrideField::Without;
+        }
+        if key == CHOOSE_KEY {
+            return OverrideField::Choose;
         }
         if *self == Self::former_defaults() {
             return OverrideField::Defaults;
@@ -368,7 +394,7 @@ impl ScenarioOverride {
         let mut known: Vec<&str> = known.into_iter().flatten().map(String::as_str).collect();
         known.extend(SENTINEL_SETTINGS.map(|(name, ..)| name));
         known.extend(["version", "rule", "library", "slow-machine", Removal::KEY]);
-        known.push(HeldRequest::KEY);
+        known.extend([HeldRequest::KEY, CHOOSE_KEY]);
 
         let near = nearest(&self.key, &known);
         let near = near.map_or(String::new(), |name| {
@@ -418,7 +444,10 @@ impl ScenarioOverride {
                 let path = ["checks", "stale-read", "enabled"];
                 set(document, &path, self.switch()?.into());
             }
-            OverrideField::Without | OverrideField::HeldRequest | OverrideField::Rule
+            OverrideField::Without
+            | OverrideField::Choose
+            | OverrideField::HeldRequest
+            | OverrideField::Rule
                 if self.target.is_some() =>
             {
                 return Err("this applies to the whole run: expected it without a name".to_owned());
@@ -431,6 +460,9 @@ impl ScenarioOverride {
                 *document = state_former(document).map_err(|error| error.message)?;
             }
             OverrideField::Without => self.value.parse::<Removal>()?.apply(document)?,
+            OverrideField::Choose => {
+                self.value.parse::<ChosenValue>()?;
+            }
             OverrideField::HeldRequest if document["name"] != NO_SCENARIO => {
                 return Err("this applies only to a program without a scenario".to_owned());
             }

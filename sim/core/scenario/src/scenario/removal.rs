@@ -11,7 +11,6 @@ use serde_json::{Map, Value, json};
 
 use super::action::Action;
 use super::load::validate;
-use super::overrides::ScenarioOverride;
 use super::plan::{Plan, ResetOptions, StepTiming, TimelineStep};
 use super::programs::journal::DelaySelection;
 
@@ -202,15 +201,22 @@ impl Plan {
 
     /// Returns the exceptions that the plan's overrides make to a seed or a schedule.
     pub fn choice_overrides(&self) -> Vec<ChoiceOverride> {
-        let removals = self.overrides.iter().filter_map(ScenarioOverride::removal);
-        removals.flat_map(Removal::choice_overrides).collect()
+        let mut exceptions = Vec::new();
+        for change in &self.overrides {
+            if let Some(removal) = change.removal() {
+                exceptions.extend(removal.choice_overrides());
+            } else if let Some(chosen) = change.chosen_value() {
+                exceptions.push(ChoiceOverride::Choose(chosen));
+            }
+        }
+        exceptions
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::parse;
+    use crate::scenario::{ScenarioOverride, parse};
 
     const SCENARIO: &str = "
 name: upgrade

@@ -30,6 +30,7 @@ fn report() -> RunReport {
     RunReport {
         coverage: None,
         schema: RunReport::SCHEMA.to_owned(),
+        requests: None,
         scenario: "drawn".to_owned(),
         scenario_hash: String::new(),
         version: "8.0.1".to_owned(),

@@ -274,7 +274,13 @@ impl<'a> FlaggedRun<'a> {
         } else {
             counts.seeds
         };
-        let outcome = words::outcome(pairs, target.harm, check, assessment.may_be_luck);
+        let outcome = words::outcome(
+            &self.case.plan,
+            pairs,
+            target.harm,
+            check,
+            assessment.may_be_luck,
+        );
         FindingFix {
             status,
             caveat,

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use rebound_diagnosis::words::join_with_and;
 use rebound_sim::results::{CheckId, Harm, Margin, ReadOrWrite, RunHarm};
+use rebound_sim::scenario::Plan;
 use rebound_view::{count, grouped, short_span};
 
 use super::experiment::ChangeScreening;
@@ -82,12 +83,13 @@ pub(super) fn none_helps(harm: TargetHarm, tried: &[(Change, ChangeScreening)]) 
 
 /// Returns the effect of a change on `harm`, its price, and the findings that remain.
 pub(super) fn outcome(
+    plan: &Plan,
     pairs: &PairedRuns,
     harm: TargetHarm,
     check: CheckId,
     may_be_luck: bool,
 ) -> String {
-    let mut sentences = vec![frequency(pairs, harm)];
+    let mut sentences = vec![frequency(plan, pairs, harm)];
     sentences.extend(size(pairs, harm));
     if may_be_luck {
         sentences.push("These are too few seeds to rule out luck.".to_owned());
@@ -99,7 +101,7 @@ pub(super) fn outcome(
 }
 
 /// States in how many seeds the harm occurs, without and with the change.
-fn frequency(pairs: &PairedRuns, harm: TargetHarm) -> String {
+fn frequency(plan: &Plan, pairs: &PairedRuns, harm: TargetHarm) -> String {
     let has_risk = pairs.totals(|run| run.harm.writes_at_risk) != [0, 0];
     let subject = match harm.measure {
         HarmMeasure::Suffered(Harm::LostData) if has_risk => "Writes lost or at risk",
@@ -116,7 +118,10 @@ fn frequency(pairs: &PairedRuns, harm: TargetHarm) -> String {
     };
 
     let [before, after] = pairs.totals(|run| run.has(harm).into()).map(grouped);
-    let seeds = count(pairs.0.len() as u64, "seed");
+    // Chosen values make these no random sample.
+    let is_aimed = plan.overrides.iter().any(|it| it.chosen_value().is_some());
+    let noun = if is_aimed { "aimed seed" } else { "seed" };
+    let seeds = count(pairs.0.len() as u64, noun);
     let which = seed_ranges(pairs);
     format!("{subject} in {before} of {seeds} ({which}) before, and in {after} after.")
 }

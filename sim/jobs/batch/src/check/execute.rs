@@ -3,12 +3,11 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::check::expectation::{ExpectationTally, untested_parts};
+use crate::check::expectation::{ExpectationTally, rules_out, untested_parts};
 use derive_more::Display;
-use itertools::Itertools;
 use rebound_engine::Schedule;
 use rebound_sim::results::{
-    Cause, CheckOutcome, MODEL, Owner, RunCoverage, RunReport, ScenarioTestKind,
+    AimedTally, Cause, CheckOutcome, MODEL, Owner, RunCoverage, RunReport, ScenarioTestKind,
     ScenarioTestResult, SweepIdentity, SweepReport, SweepTally, Verdict,
 };
 use rebound_sim::scenario::{Expectation, replay_command, shell_path};
@@ -20,9 +19,10 @@ use super::file::RegressionEntry;
 use super::foreign_seeds;
 use super::subject::CheckSubject;
 use super::tasks::RegressionTask;
+use crate::aim::{self, AimOptions};
 use crate::error::Error;
 use crate::panics::try_run;
-use crate::pool::StopFlag;
+use crate::pool::{StopFlag, break_if};
 use crate::verify::{RunSpec, mismatch, rdrand_note};
 
 /// The result of a check task.
@@ -389,9 +389,21 @@ impl RegressionTask {
             }
         }
 
+        // An expectation that has failed needs no rarer evidence.
+        let mut is_stopped = finished < seeds;
+        if self.aimed_budget > 0 && !is_stopped && tally.outcome() != CheckOutcome::Failed {
+            match self.search_aimed(stop)? {
+                Some(aimed) => {
+                    tally.add_aimed_coverage(&aimed.coverage);
+                    sample.set_aimed(aimed);
+                }
+                None => is_stopped = true,
+            }
+        }
+
         let sample = sample.report(SweepIdentity::of(&self.plan, self.version, 0..finished));
         let untested = untested_parts(&self.plan, expectation, &sample);
-        let outcome = if finished < seeds {
+        let outcome = if is_stopped {
             tally.outcome_so_far()
         } else if tally.outcome() == CheckOutcome::Passed && !untested.is_empty() {
             CheckOutcome::NotJudged
@@ -412,7 +424,7 @@ impl RegressionTask {
             seeds: format!("0..{finished}"),
             outcome,
             expected: tally.expected(),
-            found: [tally.found()].iter().chain(&untested).join(". "),
+            found: with_sentences(tally.found(), &untested),
             note: self.server_expectation().map(|entry| entry.reason.clone()),
             replay: self.replay(outcome, violating_seed.unwrap_or(0)),
             coverage: sample.coverage.clone(),
@@ -426,6 +438,13 @@ impl RegressionTask {
             }
         }
 
+        let mut rare = sample.rare_findings().iter();
+        if let Some(rare) = rare.find(|it| rules_out(expectation, it.check) && it.counts(fail_on)) {
+            item.outcome = CheckOutcome::Failed;
+            item.found = with_sentences(tally.found(), &[rare.describe(finished)]);
+            item.replay = Some(aim::run_of(rare, &self.plan, self.version)?.replay());
+        }
+
         let mut judged = JudgedTask::without_run(item, violating_seed);
         let coverage = sample.coverage.as_ref();
         judged.result.has_untested_rule = coverage.is_some_and(RunCoverage::has_untested_rule);
@@ -433,9 +452,28 @@ impl RegressionTask {
         Ok(judged)
     }
 
+    /// Executes the aimed runs of an expectation, unless it must `stop` first.
+    fn search_aimed(&self, stop: &StopFlag) -> Result<Option<AimedTally>, Error> {
+        let options = AimOptions {
+            plan: Arc::clone(&self.plan),
+            version: self.version,
+            budget: self.aimed_budget,
+            threads: 1,
+        };
+        aim::search(&options, &mut |_| break_if(stop.is_set()))
+    }
+
     fn replay(&self, outcome: CheckOutcome, seed: u64) -> Option<String> {
         (outcome != CheckOutcome::Passed).then(|| replay_command(&self.plan, self.version, seed))
     }
+}
+
+/// Appends whole `sentences` to a `clause`.
+fn with_sentences(clause: String, sentences: &[String]) -> String {
+    if sentences.is_empty() {
+        return clause;
+    }
+    format!("{clause}. {}", sentences.join(" "))
 }
 
 /// Corrects `outcome`, which rests on the verdict, the checks and the trace hash alone, by the stored

@@ -2,7 +2,9 @@
 
 use super::RegressionCheckOptions;
 use itertools::Itertools;
-use rebound_sim::results::{Cause, CheckId, CheckOutcome, RunReport, SweepReport, Verdict};
+use rebound_sim::results::{
+    AimedRuns, Cause, CheckId, CheckOutcome, RunCoverage, RunReport, SweepReport, Verdict,
+};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict, Plan};
 
 /// Relaxes an expectation to what `seeds` seeds can decide. A sample smaller than the least default of
@@ -15,6 +17,11 @@ pub fn relax_for_sample_size(mut expectation: Expectation, seeds: u64) -> Expect
         }
     }
     expectation
+}
+
+/// Returns whether a single run that `check` flags breaks `expectation`.
+pub(super) fn rules_out(expectation: &Expectation, check: CheckId) -> bool {
+    matches!(expectation.verdict, ExpectedVerdict::Clean) || expectation.never.contains(&check)
 }
 
 /// Returns a sentence for each part that an expectation needs, and that its `sample` has not tested.
@@ -45,7 +52,8 @@ pub(super) fn untested_parts(
     let rules_out_bounces = expectation.never.contains(&CheckId::Bounce) || limits_chains;
     let could_bounce = coverage.could_bounce() || sample.bounces.total > 0;
     // A single run may miss a short window.
-    if rules_out_bounces && !could_bounce && coverage.runs > 1 {
+    let lacks_bounce_test = rules_out_bounces && !could_bounce && coverage.runs > 1;
+    if lacks_bounce_test {
         let window = if coverage.hand_overs > 0 {
             "the hand-over"
         } else {
@@ -54,6 +62,10 @@ pub(super) fn untested_parts(
         parts.push(format!(
             "Bounces were not tested: no request that can be redirected met {window}."
         ));
+    }
+
+    if sample.aimed.is_some() && (coverage.has_untested_rule() || lacks_bounce_test) {
+        parts.push(AimedRuns::NOT_COVERED.to_owned());
     }
     parts
 }
@@ -150,6 +162,11 @@ impl<'a> ExpectationTally<'a> {
         {
             self.add_violation(seed, format!("a chain of {} redirects", run.hops.max_chain));
         }
+    }
+
+    /// Takes the sum of the coverage of aimed runs, which may have tested the stated rule.
+    pub(crate) fn add_aimed_coverage(&mut self, coverage: &RunCoverage) {
+        self.is_untested &= coverage.rule.iter().all(|line| line.requests == 0);
     }
 
     fn add_violation(&mut self, seed: u64, what: String) {
@@ -304,6 +321,7 @@ mod tests {
         let counted = checks.iter().map(|check| (check.name().to_owned(), 1));
         RunReport {
             schema: RunReport::SCHEMA.to_owned(),
+            requests: None,
             scenario: String::new(),
             scenario_hash: String::new(),
             version: String::new(),

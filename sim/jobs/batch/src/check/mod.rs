@@ -58,7 +58,7 @@ pub struct RegressionCheckOptions {
     /// The number of seeds to run for each expectation.
     pub seeds_per_scenario: u64,
     /// Gives further seeds, up to the default budget of work, to each expectation that needs no
-    /// flagged run.
+    /// flagged run, and aimed runs to each that rules out a finding.
     pub uses_sample_budget: bool,
     /// The number of worker threads.
     pub threads: usize,

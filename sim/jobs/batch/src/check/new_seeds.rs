@@ -179,6 +179,7 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
             version: case.version,
             what: RegressionTaskKind::Seed(case.seed, self.entries[entry].findings.clone()),
             location: FileLocation::of(regression_file(&self.options.folder)),
+            aimed_budget: 0,
             cache: earlier.map_or_else(Arc::default, |pinned| Arc::clone(&pinned.task.cache)),
         };
         self.selection.pinned.push(PinnedTask { entry, task });

@@ -1,15 +1,17 @@
 //! The default samples of expectations.
 
-use rebound_sim::results::CheckOutcome;
+use rebound_sim::results::{CheckId, CheckOutcome};
 use rebound_sim::scenario::ExpectedVerdict;
 
 use super::execute::RegressionTaskResult;
+use super::expectation::rules_out;
 use super::tasks::{RegressionTask, RegressionTaskKind};
 use super::{ObservedPool, RegressionCheckOptions, RegressionCheckProgress};
 use crate::error::Error;
 use crate::memory_limit;
 use crate::observer::ProgressListener;
-use crate::sample::SampleBudget;
+use crate::sample::{AimedSample, SampleBudget};
+use crate::seeds::Seeds;
 
 /// Returns the seeds of a task that searches for a finding. One that needs flagged runs only
 /// reproduces a known finding, for which a few seeds suffice.
@@ -25,7 +27,19 @@ fn searched_seeds(task: &RegressionTask) -> Option<u64> {
     may_be_clean.then_some(seeds)
 }
 
-/// Divides the default budget among the tasks that search for a finding.
+/// Returns whether an aimed run could break the expectation of `task`.
+fn rules_out_findings(task: &RegressionTask) -> bool {
+    let RegressionTaskKind::Expectation(index, _) = task.what else {
+        return false;
+    };
+    let expectation = &task.plan.expect[index];
+    CheckId::ALL
+        .into_iter()
+        .any(|it| rules_out(expectation, it))
+}
+
+/// Divides the default budget among the tasks that search for a finding, and gives a part of each
+/// sample to aimed runs.
 pub(super) fn enlarge(
     tasks: &mut [RegressionTask],
     options: &RegressionCheckOptions,
@@ -46,6 +60,15 @@ pub(super) fn enlarge(
     for (task, sample) in searches.into_iter().zip(samples) {
         if let RegressionTaskKind::Expectation(_, seeds) = &mut task.what {
             *seeds = sample.count();
+        }
+    }
+
+    for task in tasks.iter_mut().filter(|task| rules_out_findings(task)) {
+        if let RegressionTaskKind::Expectation(_, seeds) = &mut task.what {
+            let whole = Seeds(0..*seeds);
+            let sample = AimedSample::divide(whole, &task.plan, options.seeds_per_scenario);
+            *seeds = sample.seeds.count();
+            task.aimed_budget = sample.aimed_budget;
         }
     }
     Ok(())

@@ -32,6 +32,8 @@ pub struct RegressionTask {
     pub what: RegressionTaskKind,
     /// The place that declares it.
     pub location: FileLocation,
+    /// The budget of an expectation's aimed runs, or zero for none.
+    pub(super) aimed_budget: u64,
     pub(super) cache: Arc<FurtherSeedCache>,
 }
 
@@ -295,6 +297,7 @@ fn regression_tasks<'e>(
                 plan,
                 what: RegressionTaskKind::Seed(seed, regression.findings.clone()),
                 location: FileLocation::inside(&file, positions.as_ref(), &entry),
+                aimed_budget: 0,
                 cache: Arc::clone(&cache),
             };
             items.push(PinnedTask {
@@ -336,6 +339,7 @@ fn expectation_tasks(
             version,
             what: RegressionTaskKind::Expectation(number, seeds),
             location: location.clone(),
+            aimed_budget: 0,
             cache: Arc::default(),
         }));
     }

@@ -15,6 +15,7 @@ use rebound_sim::results::{MODEL, SweepReport, SweepTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
+use crate::aim::{self, AimOptions};
 use crate::checkpoint::Checkpointer;
 use crate::error::Error;
 use crate::memory_limit;
@@ -37,6 +38,9 @@ pub struct SweepOptions {
     pub seeds: Seeds,
     /// The whole range, if these seeds are one shard of it.
     pub part_of: Option<Seeds>,
+    /// The [budget](AimOptions::budget) of the aimed runs, or zero for none. Of several shards,
+    /// the first executes them.
+    pub aimed_budget: u64,
     /// The number of worker threads.
     pub threads: usize,
     /// The checkpoint file. If it exists, the sweep resumes from it.
@@ -58,12 +62,25 @@ impl SweepOptions {
             plan,
             seeds,
             part_of: None,
+            aimed_budget: 0,
             threads: available_threads(),
             resume: None,
             verify: false,
             detail: false,
             max_time: None,
         }
+    }
+
+    /// Returns the options of the aimed runs, if these seeds come with them.
+    fn aim_options(&self, threads: usize) -> Option<AimOptions> {
+        let whole = self.part_of.as_ref().unwrap_or(&self.seeds);
+        let is_first_shard = whole.0.start == self.seeds.0.start;
+        (is_first_shard && self.aimed_budget > 0).then(|| AimOptions {
+            plan: Arc::clone(&self.plan),
+            version: self.version,
+            budget: self.aimed_budget,
+            threads,
+        })
     }
 }
 
@@ -93,7 +110,7 @@ pub struct SweepResult {
     pub saved: Result<(), Error>,
 }
 
-/// Runs the unfinished seeds, then verifies the first flagged ones and the longest chains.
+/// Executes the aimed runs and the unfinished seeds, then verifies the first flagged ones and the longest chains.
 ///
 /// # Errors
 /// If the checkpoint cannot be resumed, a seed is not deterministic, or the model panics. Seeds
@@ -119,9 +136,26 @@ pub fn sweep(
         elapsed: began.elapsed(),
     };
 
+    let is_late = || options.max_time.is_some_and(|it| began.elapsed() >= it);
+
     // The observer may stop the sweep before its first seed.
+    let mut is_stopped = observer.progress(&progress()).is_break();
+    if !is_stopped
+        && !checkpointer.state.tally.has_aimed()
+        && let Some(aim_options) = options.aim_options(threads)
+    {
+        let aimed = aim::search(&aim_options, &mut |_| {
+            observer.progress(&progress())?;
+            break_if(is_late())
+        })?;
+        match aimed {
+            Some(aimed) => checkpointer.state.tally.set_aimed(aimed),
+            None => is_stopped = true,
+        }
+    }
+
     let mut result = Ok(());
-    if observer.progress(&progress()).is_continue() {
+    if !is_stopped {
         let collect = |parts: Vec<SeedChunkResult>| {
             for part in parts {
                 checkpointer.state.finished.add(part.seeds);
@@ -130,10 +164,7 @@ pub fn sweep(
 
             let flow = observer.progress(&progress());
             checkpointer.save_if_due(observer);
-            let is_late = options
-                .max_time
-                .is_some_and(|limit| began.elapsed() >= limit);
-            break_if(is_late || flow.is_break())
+            break_if(is_late() || flow.is_break())
         };
         result = Pool::new(threads, ResultOrder::AsDone).run(
             chunks,

@@ -25,7 +25,7 @@ pub fn of_run(case: &RunSpec, report: &RunReport) -> Vec<String> {
 
 /// Returns the caveats and warnings that `sweep` prints.
 pub fn of_sample(plan: &Plan, version: &'static Behaviour, report: &SweepReport) -> Vec<String> {
-    let is_flagged = report.verdicts.flagged > 0;
+    let is_flagged = report.is_flagged();
     let untested = report.coverage.iter();
     let untested = untested.flat_map(|record| coverage::untested_parts(record, is_flagged));
 

@@ -17,4 +17,4 @@ pub mod worst_seed;
 
 pub use abbreviations::{Abbreviations, short_time};
 pub use layout::{OneScreenReport, PartRank};
-pub use opening::{SummaryOpening, step_count};
+pub use opening::{SummaryOpening, step_count, worst_check};

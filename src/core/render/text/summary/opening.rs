@@ -10,8 +10,9 @@ use rebound_batch::explain::{ExplainedOutage, RunExplanation};
 use rebound_engine::{Duration, Time};
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    BouncedClient, Cause, CheckId, ClientCounts, ClientGroupReport, ClientTraffic, Finding, Harm,
-    HarmTotals, RunCoverage, RunHarm, RunReport, StepSweepSummary, SweepReport, Verdict,
+    AimedRuns, BouncedClient, Cause, CheckId, ClientCounts, ClientGroupReport, ClientTraffic,
+    Finding, Harm, HarmTotals, RunCoverage, RunHarm, RunReport, StepSweepSummary, SweepReport,
+    Verdict,
 };
 use rebound_sim::scenario::QuotedName;
 use rebound_sim::scenario::programs::NO_SCENARIO;
@@ -106,11 +107,20 @@ impl SummaryOpening {
 
         let runs = report.verdicts.total();
         let flagged = report.verdicts.flagged;
+        let aimed_runs = report.aimed.as_ref().map_or(0, |aimed| aimed.runs);
+        let all_runs = if aimed_runs > 0 {
+            "ordinary seeds"
+        } else {
+            "runs"
+        };
         let mut impact = match (runs, flagged) {
             (0, _) => "No seed was run.".to_owned(),
+            (_, 0) if report.is_flagged() => {
+                format!("In the ordinary seeds: {}", totals.describe_impact())
+            }
             (_, 0) => format!("In {}: {}", count(runs, "run"), totals.describe_impact()),
             (_, _) => format!(
-                "{} of {} {} flagged ({}). {}Over all runs: {}",
+                "{} of {} {} flagged ({}). {}Over all {all_runs}: {}",
                 grouped(flagged),
                 count(runs, "run"),
                 was_or_were(flagged),
@@ -119,16 +129,26 @@ impl SummaryOpening {
                 totals.describe_impact()
             ),
         };
-        if report.verdicts.clean == runs
-            && let Some(limit) = detection_limit(runs)
-        {
+        let is_clean = report.verdicts.clean == runs && !report.is_flagged();
+        if is_clean && let Some(limit) = detection_limit(runs) {
             impact += &format!(" {limit}");
+        }
+        if is_clean && aimed_runs > 0 {
+            let aimed = count(aimed_runs, "further run");
+            impact += &format!(" {aimed} aimed at rare coincidences found nothing.");
+        }
+
+        let mut tested = totals.tested_line(report.coverage.as_ref(), report.is_flagged());
+        if let Some(tested) = &mut tested
+            && aimed_runs > 0
+        {
+            *tested += " That includes the aimed runs.";
         }
 
         SummaryOpening {
             caveats: Self::sweep_caveats(report),
             impact,
-            tested: totals.tested_line(report.coverage.as_ref(), flagged > 0),
+            tested,
         }
     }
 
@@ -160,7 +180,12 @@ impl SummaryOpening {
 
         let is_unmet = report.hand_overs.is_some_and(|met| met.requests == 0);
         let is_rule_unused = report.stated_rule.is_some() && is_unmet;
-        caveats.extend(untested_rule(report.coverage.as_ref(), is_rule_unused));
+        if let Some(mut untested) = untested_rule(report.coverage.as_ref(), is_rule_unused) {
+            if report.aimed.is_some() {
+                untested += &format!(" {}", AimedRuns::NOT_COVERED);
+            }
+            caveats.push(untested);
+        }
 
         let open_questions = [
             (
@@ -205,7 +230,7 @@ impl SummaryOpening {
 }
 
 /// Returns the check with the worst harm among those that have flagged a run of the sweep.
-fn worst_check(report: &SweepReport) -> Option<CheckId> {
+pub fn worst_check(report: &SweepReport) -> Option<CheckId> {
     let found = report.findings.iter().filter(|(_, number)| **number > 0);
     let checks = found.filter_map(|(name, _)| CheckId::named(name));
     checks
