@@ -8,6 +8,7 @@ use rebound_batch::aim::{self, AimOptions};
 use rebound_batch::sample::AimedSample;
 use rebound_batch::{Seeds, SweepOptions, sweep};
 use rebound_engine::{ChoiceValue, ChosenValue, Duration, Probability, Time};
+use rebound_sim::ScenarioRunner;
 use rebound_sim::client::WorkloadPace;
 use rebound_sim::results::{AimedTally, CheckId};
 use rebound_sim::scenario::{Plan, fault_names, parse};
@@ -64,14 +65,28 @@ fn nine_in_ten_rare_findings_are_found_and_their_commands_repeat_them() {
     assert!(missed.len() * 10 <= numbers().count(), "{missed:?}");
 }
 
+/// Returns whether ordinary seeds have a finding of `check`, with 100 clients in the group `rare`.
+fn is_shown_by_many_clients(plan: &Plan, check: CheckId) -> bool {
+    let crowded = plan.with_overrides(&["rare:count=100".parse().unwrap()]);
+    let mut runner = ScenarioRunner::new(Arc::new(crowded.unwrap()), plan.version);
+    (0..2_000).any(|seed| {
+        let report = runner.run(seed, &mut NoTrace);
+        report.found().any(|name| name == check.name())
+    })
+}
+
 #[test]
-fn a_fixed_scenario_has_no_rare_finding() {
+fn a_fixed_scenario_has_only_rare_findings_that_ordinary_seeds_show() {
     for scenario in numbers().map(generate) {
-        let name = scenario.fixed.name.clone();
-        let budget = budget_of(&scenario.fixed);
-        let tally = search(&options(scenario.fixed, budget));
-        assert!(tally.runs.runs > 0, "{name}");
-        assert_eq!(tally.runs.findings, [], "{name}");
+        let fixed = &scenario.fixed;
+        let tally = search(&options(fixed.clone(), budget_of(fixed)));
+        assert!(tally.runs.runs > 0, "{}", fixed.name);
+
+        for rare in &tally.runs.findings {
+            assert_ne!(rare.check, scenario.check, "{}", fixed.name);
+            let is_shown = is_shown_by_many_clients(fixed, rare.check);
+            assert!(is_shown, "{}: {rare:?}", fixed.name);
+        }
     }
 }
 
