@@ -12,6 +12,7 @@ use std::str::FromStr;
 use compact_str::CompactString;
 use serde::{Deserialize, Serialize};
 
+use crate::probability::Probability;
 use crate::time::{Duration, Time};
 
 /// The purpose of a draw. With the stream's subject and a count, it forms a [`RandomChoiceName`].
@@ -155,6 +156,20 @@ impl<'de> Deserialize<'de> for ChoiceValue {
         }
         from.deserialize_any(ChoiceValueVisitor)
     }
+}
+
+/// The unlikely values that a choice can take.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum ChoiceTail {
+    /// One draw in [`LONG_ONE_IN`](Self::LONG_ONE_IN) is at least this long.
+    Long(Duration),
+    /// The choice counts events in a row, each of which has this probability.
+    Repeats(Probability),
+}
+
+impl ChoiceTail {
+    /// The rarity of a [`Long`](Self::Long) duration.
+    pub const LONG_ONE_IN: u64 = 1 << 16;
 }
 
 /// A recorded random choice whose value differs from its default.

@@ -11,7 +11,7 @@ use chacha20::ChaCha8Rng;
 use chacha20::rand_core::{Rng, SeedableRng};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::choice::{RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule};
+use crate::choice::{ChoiceTail, RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule};
 use crate::choice_overrides::{ChoiceOverride, ChoiceOverrideState};
 use crate::distribution::Distribution;
 use crate::positional::{LegacyScheduleImport, LegacyScheduleStream};
@@ -21,7 +21,7 @@ use crate::replay::{
     ChoiceSubjectId, ChoiceSubjectTable, DefaultChoice, RandomChoiceLog, RandomChoiceSpec,
     ReplayFallback, ScheduleReplayState,
 };
-use crate::survey::{ChoiceSurvey, ChoiceTail, SurveyScope, SurveyedChoice};
+use crate::survey::{ChoiceSurvey, SurveyScope, SurveyedChoice};
 use crate::time::{Duration, Time};
 
 /// A stream that has been registered with [`RandomChooser::stream`].

@@ -33,7 +33,9 @@ mod survey;
 mod time;
 
 pub use arena::{ListArena, ListIndex, ListNode};
-pub use choice::{ChoiceValue, RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule};
+pub use choice::{
+    ChoiceTail, ChoiceValue, RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule,
+};
 pub use choice_overrides::{ChoiceOverride, ChosenValue};
 pub use chooser::{RandomChooser, RandomStreamName, StreamId};
 pub use distribution::{Distribution, QuantileTable};
@@ -45,5 +47,5 @@ pub use probability::Probability;
 pub use queue::EventQueue;
 pub use replay::{DefaultChoice, ReplayFallback};
 pub use sort::CompactSort;
-pub use survey::{ChoiceTail, SurveyScope, SurveyedChoice};
+pub use survey::{SurveyScope, SurveyedChoice};
 pub use time::{Duration, Time};

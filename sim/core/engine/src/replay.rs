@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 
 use compact_str::CompactString;
 
-use crate::choice::{ChoiceValue, RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule};
+use crate::choice::{
+    ChoiceTail, ChoiceValue, RandomChoiceName, RandomChoicePurpose, RecordedChoice, Schedule,
+};
 use crate::distribution::Distribution;
-use crate::survey::ChoiceTail;
 use crate::time::{Duration, Time};
 
 /// An interned subject of choices, such as `app/0`.

@@ -5,32 +5,17 @@
 
 use std::collections::VecDeque;
 
-use crate::choice::{ChoiceValue, RandomChoiceName, RandomChoicePurpose};
-use crate::probability::Probability;
+use crate::choice::{ChoiceTail, ChoiceValue, RandomChoiceName, RandomChoicePurpose};
 use crate::replay::{
     ChoiceSubjectId, ChoiceSubjectTable, RandomChoiceKey, RandomChoiceSpec, RandomDrawCounts,
 };
-use crate::time::{Duration, Time};
+use crate::time::Time;
 
 /// The choices of one subject and topic that are kept from the start of each period.
 const FIRST_CHOICES: usize = 6;
 
 /// The choices that are kept from its end.
 const LAST_CHOICES: usize = 2;
-
-/// The unlikely values that a choice can take.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum ChoiceTail {
-    /// One draw in [`LONG_ONE_IN`](Self::LONG_ONE_IN) is at least this long.
-    Long(Duration),
-    /// The choice counts events in a row, each of which has this probability.
-    Repeats(Probability),
-}
-
-impl ChoiceTail {
-    /// The rarity of a [`Long`](Self::Long) duration.
-    pub const LONG_ONE_IN: u64 = 1 << 16;
-}
 
 /// A choice that a survey has seen.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -163,7 +148,7 @@ impl ChoiceSurvey {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::RandomChooser;
+    use crate::{Probability, RandomChooser};
 
     #[test]
     fn a_survey_keeps_the_first_and_last_choices_of_each_period() {

@@ -10,7 +10,6 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 
-use crate::aim::can_aim;
 use crate::run_spec::RunSpec;
 use crate::seeds::Seeds;
 
@@ -35,12 +34,19 @@ pub fn seeds_of_sweep(plan: &Arc<Plan>, version: &'static Behaviour) -> Seeds {
     SampleBudget::new(1, MIN_RUNS_OF_SWEEP).seeds([(plan, version)])
 }
 
+/// Returns whether the runs of `plan` have something to aim at, and can be aimed. A program's timing
+/// is not a random choice, and a schedule leaves nothing to the seed.
+fn can_aim(plan: &Plan) -> bool {
+    let has_events = !plan.timeline.is_empty() || !plan.faults.specs.is_empty();
+    has_events && plan.programs().is_none() && plan.visit.is_none() && plan.choices.is_none()
+}
+
 /// A sample that is divided between ordinary seeds and aimed runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AimedSample {
     /// The ordinary seeds.
     pub seeds: Seeds,
-    /// The [budget](crate::aim::AimOptions::budget) of the aimed runs, or zero for none.
+    /// The budget of the aimed runs, in runs, or zero for none.
     pub aimed_budget: u64,
 }
 

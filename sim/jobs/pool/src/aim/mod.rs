@@ -38,7 +38,7 @@ pub const MAX_ONE_IN: u64 = 10_000_000;
 /// The options of [`search`].
 #[derive(Clone, Debug)]
 pub struct AimOptions {
-    /// The scenario, for which [`can_aim`] must hold.
+    /// The scenario. It must have neither programs nor choices of its own.
     pub plan: Arc<Plan>,
     /// The behaviour of the nodes.
     pub version: &'static Behaviour,
@@ -57,13 +57,6 @@ pub struct AimedRun<'a> {
     pub chosen: &'a [ChosenValue],
     /// Its report.
     pub report: &'a RunReport,
-}
-
-/// Returns whether the runs of `plan` have something to aim at, and can be aimed. A program's timing
-/// is not a random choice, and a schedule leaves nothing to the seed.
-pub fn can_aim(plan: &Plan) -> bool {
-    let has_events = !plan.timeline.is_empty() || !plan.faults.specs.is_empty();
-    has_events && plan.programs().is_none() && plan.visit.is_none() && plan.choices.is_none()
 }
 
 /// Executes aimed runs until the budget or the aims are used up. The result does not depend on the
