@@ -142,7 +142,9 @@ impl ChoiceOverrideState {
     ) -> Option<u64> {
         let key = self.counts.next_key(subject, topic);
         let pending = self.pending.get_mut(&key)?;
-        let index = pending.iter().position(|it| it.name.what == topic.what)?;
+        let index = pending
+            .iter()
+            .position(|entry| entry.name.what == topic.what)?;
 
         let value = match pending[index].value {
             Some(value) => spec.accept(value)?,

@@ -129,7 +129,11 @@ impl FindingsOfReport {
         if report.model == MODEL {
             findings.owners = report.owners.iter().cloned().collect();
         }
-        findings.rare_checks = report.rare_findings().iter().map(|it| it.check).collect();
+        findings.rare_checks = report
+            .rare_findings()
+            .iter()
+            .map(|rare| rare.check)
+            .collect();
         findings.harm = typical_harm(report);
 
         let seeds = report.seeds.to_string().parse::<Seeds>();
@@ -140,7 +144,8 @@ impl FindingsOfReport {
     /// Returns whether `check` has flagged any run, whether ordinary or aimed.
     pub fn has_check(&self, check: CheckId) -> bool {
         let mut ordinary = self.findings.keys();
-        self.rare_checks.contains(&check) || ordinary.any(|it| it.signature.check == check)
+        self.rare_checks.contains(&check)
+            || ordinary.any(|finding| finding.signature.check == check)
     }
 
     /// Returns the runs of each owner of the finding `same`, with the identity that it has there.

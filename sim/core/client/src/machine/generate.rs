@@ -92,7 +92,7 @@ fn first_key(spec: &ClientSpec, client: ClientId, class: u32) -> u32 {
 
 impl ClientSpec {
     /// Returns the slot of the command that a client generates from these values of its choices
-    /// `kind` and `key`. Outside a cluster, and for a command without a key, there is none.
+    /// `kind` and `key`. Returns `None` outside a cluster, and for a command without a key.
     pub fn slot_of_choices(&self, client: ClientId, kind: u64, key: u32) -> Option<HashSlot> {
         use WorkloadCommandKind::*;
         let first = match self.mix.select_command(kind) {

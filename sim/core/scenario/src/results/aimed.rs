@@ -43,7 +43,10 @@ pub struct RareFinding {
 impl RareFinding {
     /// Returns whether it counts under this value of `--fail-on`.
     pub fn counts(&self, fail_on: Option<&[Owner]>) -> bool {
-        fail_on.is_none_or(|deciding| self.owners.iter().any(|it| it.may_be_among(deciding)))
+        let Some(deciding) = fail_on else {
+            return true;
+        };
+        self.owners.iter().any(|owner| owner.may_be_among(deciding))
     }
 
     /// Says that it is rare among `seeds` ordinary ones, and what has coincided.

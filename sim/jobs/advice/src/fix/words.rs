@@ -119,7 +119,10 @@ fn frequency(plan: &Plan, pairs: &PairedRuns, harm: TargetHarm) -> String {
 
     let [before, after] = pairs.totals(|run| run.has(harm).into()).map(grouped);
     // Chosen values make these no random sample.
-    let is_aimed = plan.overrides.iter().any(|it| it.chosen_value().is_some());
+    let is_aimed = plan
+        .overrides
+        .iter()
+        .any(|change| change.chosen_value().is_some());
     let noun = if is_aimed { "aimed seed" } else { "seed" };
     let seeds = count(pairs.0.len() as u64, noun);
     let which = seed_ranges(pairs);

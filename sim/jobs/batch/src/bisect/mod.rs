@@ -369,7 +369,9 @@ impl Bisection<'_> {
         affected: &'static Behaviour,
     ) -> Result<Vec<BisectedVersion>, Error> {
         let screen = |change: &ChangedVersion| unless_stopped(self.screen(*change, affected));
-        let decided = self.pool.map(changes, |it| Ok(screen(it)?.flatten()))?;
+        let decided = self
+            .pool
+            .map(changes, |change| Ok(screen(change)?.flatten()))?;
 
         let open = changes
             .iter()
@@ -380,7 +382,7 @@ impl Bisection<'_> {
 
         let rows = decided
             .into_iter()
-            .map_while(|it| it.or_else(|| whole.next()));
+            .map_while(|row| row.or_else(|| whole.next()));
         let rows: Vec<BisectedVersion> = rows.collect();
         self.add_tried(&rows);
         Ok(rows)
@@ -393,8 +395,11 @@ impl Bisection<'_> {
         change: ChangedVersion,
         affected: &'static Behaviour,
     ) -> Result<Option<BisectedVersion>, Error> {
+        if !self.options.narrows_seeds {
+            return Ok(None);
+        }
         let before = &self.runs[affected.name];
-        let Some(index) = first_affected(before).filter(|_| self.options.narrows_seeds) else {
+        let Some(index) = first_affected(before) else {
             return Ok(None);
         };
         let seed = self.options.seeds.0.start + index as u64;

@@ -7,8 +7,8 @@ use crate::check::expectation::{ExpectationTally, rules_out, untested_parts};
 use derive_more::Display;
 use rebound_engine::Schedule;
 use rebound_sim::results::{
-    AimedTally, Cause, CheckOutcome, MODEL, Owner, RunCoverage, RunReport, ScenarioTestKind,
-    ScenarioTestResult, SweepIdentity, SweepReport, SweepTally, Verdict,
+    AimedTally, Cause, CheckOutcome, MODEL, Owner, RareFinding, RunCoverage, RunReport,
+    ScenarioTestKind, ScenarioTestResult, SweepIdentity, SweepReport, SweepTally, Verdict,
 };
 use rebound_sim::scenario::{Expectation, replay_command, shell_path};
 use rebound_sim::world::ScenarioRunner;
@@ -438,8 +438,9 @@ impl RegressionTask {
             }
         }
 
-        let mut rare = sample.rare_findings().iter();
-        if let Some(rare) = rare.find(|it| rules_out(expectation, it.check) && it.counts(fail_on)) {
+        let breaks_expectation =
+            |rare: &&RareFinding| rules_out(expectation, rare.check) && rare.counts(fail_on);
+        if let Some(rare) = sample.rare_findings().iter().find(breaks_expectation) {
             item.outcome = CheckOutcome::Failed;
             item.found = with_sentences(tally.found(), &[rare.describe(finished)]);
             item.replay = Some(aim::run_of(rare, &self.plan, self.version)?.replay());

@@ -35,7 +35,7 @@ fn rules_out_findings(task: &RegressionTask) -> bool {
     let expectation = &task.plan.expect[index];
     CheckId::ALL
         .into_iter()
-        .any(|it| rules_out(expectation, it))
+        .any(|check| rules_out(expectation, check))
 }
 
 /// Divides the default budget among the tasks that search for a finding, and gives a part of each

@@ -60,7 +60,7 @@ pub struct AimedRun<'a> {
 }
 
 /// Executes aimed runs until the budget or the aims are used up. The result does not depend on the
-/// number of threads. There is none if `on_run`, which sees each aimed run, stops the search.
+/// number of threads. Returns `None` if `on_run`, which sees each aimed run, stops the search.
 ///
 /// # Errors
 /// If the model panics, a real server cannot continue, or a finding does not reproduce.
