@@ -12,8 +12,8 @@ use crate::traced::{
     FilePolicy, MachineLoad, RealDirectories, TracedKernel, TracedKernelOptions, TracedOutput,
 };
 
-fn output_when_preloaded(program: &Path, directory: &Path, watch_files: bool) -> String {
-    let mut kernel = EmulatedKernel::boot(EmulatedKernelOptions {
+fn boot_preloaded(program: &Path, directory: &Path, watch_files: bool) -> EmulatedKernel {
+    EmulatedKernel::boot(EmulatedKernelOptions {
         program,
         arguments: &[],
         sanitizer_runtime: None,
@@ -23,7 +23,11 @@ fn output_when_preloaded(program: &Path, directory: &Path, watch_files: bool) ->
         files: OpenFileTable::new(Ipv4Addr::LOCALHOST, FileId(0)),
         watch_files,
     })
-    .unwrap();
+    .unwrap()
+}
+
+fn output_when_preloaded(program: &Path, directory: &Path, watch_files: bool) -> String {
+    let mut kernel = boot_preloaded(program, directory, watch_files);
     kernel.enable_preemption();
 
     let mut log = String::new();
@@ -133,6 +137,35 @@ fn addresses_are_fixed_however_a_program_is_linked() {
         );
         assert_eq!(first, second, "{flags}");
     }
+}
+
+/// The checks take a primary's offset before the writes of a turn, which needs whole iterations.
+#[test]
+fn a_look_at_a_nested_epoll_instance_does_not_end_the_turn() {
+    let directory = tempfile::tempdir().unwrap();
+    let program = compile(
+        include_str!("nested_epoll.c"),
+        "-rdynamic",
+        directory.path(),
+    );
+    let mut kernel = boot_preloaded(&program, directory.path(), false);
+
+    let mut turns = Vec::new();
+    let mut now = Time::ZERO;
+    while now != Time::NEVER {
+        kernel.run(now, &mut |_| Duration::ZERO).unwrap();
+        let mut lines = Vec::new();
+        for output in kernel.files.output.drain(..) {
+            if let KernelOutput::Log(line) = output {
+                lines.push(line);
+            }
+        }
+        turns.push(lines.join(" "));
+        now = kernel.next_turn();
+    }
+
+    turns.retain(|lines| !lines.is_empty());
+    assert_eq!(turns, ["woke served"; 3]);
 }
 
 #[test]

@@ -112,10 +112,20 @@ impl EmulatedKernel {
                 };
                 self.log(&self.memory().gather(&buffers, 0)?, delays)
             }
-            // This ends the turn, and its result goes through the guest's cache.
+            // The result goes through the guest's cache.
             (Sysno::epoll_pwait, fd) => {
-                let wait = ThreadWait::Epoll(epoll_at(self, fd)?);
-                Ok(self.suspend(wait, PollTimeout::Millis(timeout as i32).deadline(self)?))
+                let epoll = epoll_at(self, fd)?;
+
+                // Valkey looks at its urgent sockets within an iteration, through an instance that
+                // the main one watches (`aeProcessQoSEvents`, 9.2.2, ae.c:532).
+                if timeout as i32 == 0 && self.files.watcher_fd(epoll).is_some() {
+                    let call = self.thread().call;
+                    return returning(self.report_events(self.current_pid, epoll, call));
+                }
+
+                // Any other wait ends the turn.
+                let deadline = PollTimeout::Millis(timeout as i32).deadline(self)?;
+                Ok(self.suspend(ThreadWait::Epoll(epoll), deadline))
             }
             _ => HANDLERS.serve(self, number, arguments),
         }
