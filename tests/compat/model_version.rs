@@ -12,7 +12,8 @@ use rebound_batch::files;
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::{Plan, load};
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::{Behaviour, VERSIONS};
+use rebound_sim::valkey::Behaviour;
+use rebound_sim::valkey::versions;
 use rebound_sim::world::ScenarioRunner;
 use rebound_stored::migrations::scenario::hashed_text;
 use serde::{Deserialize, Serialize};
@@ -35,11 +36,11 @@ impl Digests {
         let mut runs = BTreeMap::new();
         for file in scenario_files(&root().join("scenarios")).expect("the library") {
             let plan = Arc::new(load(&file).unwrap_or_else(|error| panic!("{error}")));
-            let mut versions = vec![plan.version];
+            let mut under = vec![plan.version];
             if UNDER_EVERY_VERSION.contains(&plan.name.as_str()) {
-                versions.extend(VERSIONS);
+                under.extend(versions());
             }
-            for version in versions {
+            for version in under {
                 let input = input_hash(&plan);
                 let key = format!("{} {} {input:016x}", plan.name, version.name);
                 runs.insert(key, digest(&plan, version));

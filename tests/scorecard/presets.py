@@ -39,6 +39,8 @@ GENERATED = re.compile(r"(?<=<!-- generated: comparison -->\n).*?(?=<!-- end -->
 LOST_REPLIES = ("lost-reply", "closed-connection")
 # The presets that are not named after the scorecard's entry and mode.
 OTHER_NAMES = {"valkey-glide-cluster": "glide-cluster"}
+# The figures of valkey-go are those of 1.0.80, whose cluster client has a model of its own too.
+EARLIER_RELEASES = {"valkey-go-cluster": "valkey-go-1.0.80-cluster"}
 # The one case in which a plain name recovers although its library is stuck. The page explains it.
 KNOWN_FALSE_RECOVERY = ("redisson-cluster", "client-partition")
 # The endings of the presets that have other settings than their library's defaults.
@@ -125,6 +127,8 @@ def collect(runner: Runner, policies: dict[str, Json]) -> Json:
         log = Log(runner.file(cell).read_text().splitlines())
         figures = modes.setdefault(cell.mode, {}).setdefault(cell.case, {})
         figures[preset] = measure(cell.case, log)
+        if preset in EARLIER_RELEASES:
+            figures[EARLIER_RELEASES[preset]] = figures[preset]
 
     if not modes:
         sys.exit(f"--cache: {runner.cache} has no current results; run the scorecard first")

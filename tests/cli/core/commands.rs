@@ -1,7 +1,7 @@
 //! The basic behaviour of each command, and the conformance of its output to its schema.
 
 use rebound_sim::client::PRESETS;
-use rebound_sim::valkey::{Remedy, VERSIONS};
+use rebound_sim::valkey::{Remedy, versions};
 use serde_json::Value;
 
 use crate::sampling::each_in_ci;
@@ -305,14 +305,14 @@ fn versions_are_those_of_the_model() {
         .filter(|line| line.starts_with("    "))
         .flat_map(str::split_whitespace)
         .collect();
-    let names: Vec<_> = VERSIONS.iter().map(|version| version.name).collect();
+    let names: Vec<_> = versions().iter().map(|version| version.name).collect();
     assert_eq!(heading, names);
     let row = |gate: &str| -> Vec<&str> {
         let parts = table.lines().filter(|line| line.starts_with(gate));
         let cells = parts.flat_map(|line| line.split_whitespace().skip(1));
         cells.collect()
     };
-    for (index, version) in VERSIONS.iter().enumerate() {
+    for (index, version) in versions().iter().enumerate() {
         let listed = &list["behaviours"][index];
         let gates: Vec<_> = version.gates.iter().map(|gate| gate.name()).collect();
         assert_eq!(listed["name"], version.name);
@@ -380,7 +380,7 @@ fn versions_are_those_of_the_model() {
 #[test]
 fn a_version_lists_its_gates_under_its_name_and_its_aliases() {
     let lab = Lab::empty();
-    for version in each_in_ci(5, VERSIONS.iter()) {
+    for version in each_in_ci(5, versions().iter()) {
         let detail = lab.run(&["versions", version.name]).stdout;
         assert!(detail.starts_with(version.name), "{detail}");
 

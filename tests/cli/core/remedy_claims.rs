@@ -16,11 +16,9 @@ enum Measure<'a> {
     Check(&'a str),
     /// The mean of this figure.
     Figure(&'a str),
-    /// The highest config epoch at the end of a run.
-    Epoch,
 }
 
-use Measure::{Check, Epoch, Figure};
+use Measure::{Check, Figure};
 
 const BOUNCE: Measure = Check("bounce");
 const ERRORS: Measure = Check("error-surfaced");
@@ -65,13 +63,9 @@ const CURES: &[Claim] = &[
     ("checked-promotion", "an old snapshot", "target-restarts-old-snapshot", Check("lost-write"), Ends),
     ("epoch-redirect", "thousands of redirects become tens", "replicaof-primary-first", Figure("longest-chain"), Ends),
     ("bounce-guard", "thousands of redirects become tens", "replicaof-primary-first", Figure("longest-chain"), Ends),
-    ("curable-refusals", "elections that repeat without a pause", "cluster-refused-after-restart", Epoch, Ends),
-    ("no-late-votes", "votes of an earlier one", "cluster-late-votes", Check("unvoted-election"), Ends),
-    ("no-late-votes", "two nodes with one epoch", "cluster-late-votes", Check("two-in-one-epoch"), Ends),
     ("slots-told-at-once", "slots that return", "cluster-migration-source-fails-over", Check("undone-migration"), Ends),
     ("failover-after-slots", "slots that return", "cluster-migration-source-fails-over", Check("undone-migration"), Ends),
     ("stands-when-synced", "the loss of a shard's keys", "cluster-migrated-replica-elected", Check("lost-write"), Ends),
-    ("expire-down-reports", "only one Sentinel has lost", "sentinel-stale-reports", Check("false-quorum"), Ends),
 ];
 
 #[rustfmt::skip]
@@ -92,8 +86,6 @@ const COSTS: &[Claim] = &[
     ("epoch-redirect", "five to ten seconds", "chained-replica", READ_WAIT, GrowsBy(5_000..=10_000)),
     ("epoch-redirect", "five to ten seconds", "chained-replica", WRITE_WAIT, GrowsBy(5_000..=10_000)),
     ("bounce-guard", "up to a second of back-off", "replicaof-primary-first", READ_WAIT, GrowsBy(500..=1_000)),
-    ("curable-refusals", "the next election waits", "cluster-refused-after-restart", READ_WAIT, Grows),
-    ("curable-refusals", "the next election waits", "cluster-refused-after-restart", WRITE_WAIT, Grows),
     ("stands-when-synced", "without a primary", "cluster-migrated-replica-elected", Check("no-primary"), Grows),
     ("stands-when-synced", "without a primary", "cluster-migrated-replica-elected", Check("stuck-client"), Grows),
     ("stands-when-synced", "without a primary", "cluster-migrated-replica-elected", READ_WAIT, Grows),
@@ -113,11 +105,8 @@ const LEAVES: &[Claim] = &[
     ("bounce-guard", "more than one redirect", "replicaof-primary-first", BOUNCE, Stays),
 ];
 
-/// The words of a cure that has no claim.
-const UNSHOWN: &str = "no built-in scenario shows";
-
 /// The scenarios in which only some seeds have the finding.
-const RARE: [&str; 2] = ["cluster-late-votes", "cluster-migration-source-fails-over"];
+const RARE: [&str; 1] = ["cluster-migration-source-fails-over"];
 
 /// Replicas acknowledge once a second, so any change of timing can move a wait by that much.
 const WAIT_NOISE_MS: f64 = 1_100.0;
@@ -132,13 +121,7 @@ fn remedies(lab: &Lab) -> Vec<Value> {
 fn base_of(remedy: &str) -> &'static str {
     match remedy {
         "state-check" | "pause-first" | "merged" => "8.0.0-rc1",
-        "expire-down-reports" => "9.1",
-        "answers-by-voter"
-        | "curable-refusals"
-        | "no-late-votes"
-        | "slots-told-at-once"
-        | "failover-after-slots"
-        | "stands-when-synced" => "9.2",
+        "slots-told-at-once" | "failover-after-slots" | "stands-when-synced" => "9.2",
         _ => "8.0.1",
     }
 }
@@ -156,27 +139,13 @@ fn compare(lab: &Lab, scenario: &str, versions: &[String], seeds: u32) -> Option
 }
 
 /// Returns a measure of a row. A wait is in milliseconds.
-fn measure(lab: &Lab, scenario: &str, row: &Value, measure: Measure<'_>) -> f64 {
+fn measure(row: &Value, measure: Measure<'_>) -> f64 {
     match measure {
         Check(check) => row["findings"][check]["runs"].as_f64().unwrap_or(0.0),
         Figure(name) => {
             let unit = if name.ends_with("outage") { 1e6 } else { 1.0 };
             row["figures"][name]["mean"].as_f64().unwrap() / unit
         }
-        Epoch => {
-            let version = row["behaviour"].as_str().unwrap();
-            let (_, state) = lab.json(&["replay", scenario, "--version", version, "--state"]);
-            highest_epoch(&state)
-        }
-    }
-}
-
-fn highest_epoch(state: &Value) -> f64 {
-    let own = state["epoch"].as_f64().unwrap_or(0.0);
-    match state {
-        Value::Array(items) => items.iter().map(highest_epoch).fold(own, f64::max),
-        Value::Object(fields) => fields.values().map(highest_epoch).fold(own, f64::max),
-        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => own,
     }
 }
 
@@ -191,9 +160,7 @@ fn each_claim_quotes_its_description_and_each_cure_has_a_claim() {
             }
         }
 
-        let is_shown = CURES.iter().any(|claim| claim.0 == name);
-        let admits_it = remedy["cures"].as_str().unwrap().contains(UNSHOWN);
-        assert_ne!(is_shown, admits_it, "{name}");
+        assert!(CURES.iter().any(|claim| claim.0 == name), "{name}");
     }
 }
 
@@ -208,8 +175,8 @@ fn each_claim_about_a_remedy_holds() {
         let seeds = if RARE.contains(scenario) { 12 } else { 4 };
         let rows = compare(&lab, scenario, &versions, seeds).expect(scenario);
 
-        let without = measure(&lab, scenario, &rows[0], *measured);
-        let with = measure(&lab, scenario, &rows[1], *measured);
+        let without = measure(&rows[0], *measured);
+        let with = measure(&rows[1], *measured);
         let holds = match trend {
             Ends => without > 0.0 && with <= without / 100.0,
             Stays => without > 0.0 && with > 0.0,
@@ -239,7 +206,7 @@ fn regressions<'a>(lab: &Lab, without: &Value, with: &'a Value, seeds: u32) -> V
         match *measured {
             Check(_) => before == 0.0 && after == f64::from(seeds),
             FAILED => after > 2.0 * before + 10.0,
-            Figure(_) | Epoch => after > before + WAIT_NOISE_MS,
+            Figure(_) => after > before + WAIT_NOISE_MS,
         }
     });
     measures

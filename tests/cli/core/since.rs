@@ -198,7 +198,7 @@ fn the_rule_that_fixes_issue_821_is_named() {
 /// A behaviour's name lists its remedies in a fixed order, so the added one need not be the last.
 #[test]
 fn bisect_names_the_remedy_that_it_added() {
-    let start = "8.0.0-rc1+no-late-votes";
+    let start = "8.0.0-rc1+stands-when-synced";
     let ended = Lab::new().run(&["bisect", SLOW, "--seed", "0", "--version", start]);
 
     let heading = format!("Remedies, each added to {start}");
@@ -207,7 +207,7 @@ fn bisect_names_the_remedy_that_it_added() {
     let (fixes, others) = remedies.split_once("do not").expect("two rows");
     assert!(fixes.contains("merged"), "{remedies}");
     assert!(others.contains("pause-first"), "{remedies}");
-    assert!(!remedies.contains("no-late-votes"), "{remedies}");
+    assert!(!remedies.contains("stands-when-synced"), "{remedies}");
 }
 
 /// `git bisect run` skips a revision on exit code 125, and treats other failures as bad.

@@ -7,7 +7,7 @@ use proptest::sample::{select, subsequence};
 use rebound_sim::client::PRESETS;
 use rebound_sim::results::Verdict;
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::VERSIONS;
+use rebound_sim::valkey::versions;
 use rebound_sim::{ScenarioRunner, scenario};
 use serde_json::{Value, json};
 
@@ -121,12 +121,12 @@ fn healthy_scenario() -> impl Strategy<Value = Value> {
         let choices = (
             select(presets(topology)),
             subsequence(settings, sizes),
-            0..VERSIONS.len(),
+            0..versions().len(),
             select(&["100us", "2ms", "20ms"][..]),
         );
         choices.prop_map(move |(preset, settings, version, latency)| {
             let mut scenario = scenario_of(topology, replicas, preset, &settings);
-            scenario["version"] = json!(VERSIONS[version].name);
+            scenario["version"] = json!(versions()[version].name);
             scenario["network"] = json!({"latency": latency});
             scenario
         })

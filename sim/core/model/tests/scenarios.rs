@@ -3,7 +3,7 @@
 
 use rebound_sim::valkey::{
     Behaviour, CommandKind, ErrorKind, FailoverState, GateVerdict, NodeId, RedirectKind, Role,
-    ServerEvent, VERSIONS,
+    ServerEvent, versions,
 };
 use std::collections::BTreeSet;
 use std::fs;
@@ -100,7 +100,7 @@ fn the_canary_is_flagged_under_every_version() {
         .filter(|expectation| expectation.verdict == ExpectedVerdict::Flagged)
         .flat_map(|expectation| expectation.versions.iter().map(|b| b.name))
         .collect();
-    for version in one_in(5, VERSIONS) {
+    for version in one_in(5, versions()) {
         assert!(expected.contains(version.name), "{}", version.name);
         for run in runs("canary", version.name) {
             assert_eq!(run.verdict, Verdict::Flagged, "{}", version.name);
@@ -289,7 +289,7 @@ fn state_check_surfaces_readonly() {
 /// the old primary treats the silence as a refusal.
 #[test]
 fn a_lost_reply_makes_two_primaries_under_every_version() {
-    for version in one_in(5, VERSIONS) {
+    for version in one_in(5, versions()) {
         for run in runs("psync-reply-lost", version.name) {
             let run_is = format!("{}, seed {}", version.name, run.seed);
             assert!(has(&run, CheckId::TwoPrimaries), "{run_is}");

@@ -118,15 +118,14 @@ fn every_library_finds_the_new_primary() {
 
 /// Real Sentinels of 9.1.0 do so, and those of 9.0.3 do not.
 #[test]
-fn only_9_1_counts_the_reports_of_an_earlier_outage() {
+fn only_early_patches_of_9_1_count_the_reports_of_an_earlier_outage() {
     let file = include_str!("../../../../scenarios/sentinel-stale-reports.json");
     for (version, release, replaced) in [
-        ("9.1", None, true),
+        ("9.1.3", None, true),
         ("9.0", None, false),
-        ("9.1+expire-down-reports", None, false),
+        ("9.1.4", None, false),
         ("8.1", Some("9.1.0"), true),
-        ("9.1", Some("9.0.3"), false),
-        ("9.1+expire-down-reports", Some("9.1"), false),
+        ("9.1.3", Some("9.0.3"), false),
     ] {
         let mut file: serde_json::Value = serde_json::from_str(file).expect("JSON");
         if let Some(release) = release {

@@ -23,6 +23,11 @@ pub struct ConfigDirective {
 }
 
 impl ConfigDirective {
+    /// Returns whether it defines a user or a role, as each line of an ACL file does.
+    pub(crate) fn is_acl_line(&self) -> bool {
+        self.is("user") || self.is("role")
+    }
+
     pub fn new(place: &InputPlace, name: &str, arguments: &[&str]) -> ConfigDirective {
         ConfigDirective {
             place: place.clone(),
@@ -49,7 +54,7 @@ impl ConfigDirective {
             .iter()
             .skip(1)
             .any(|word| word.starts_with('#'));
-        let hint = if has_comment && self.name != "user" {
+        let hint = if has_comment && !self.is_acl_line() {
             "; a comment needs a line of its own"
         } else {
             ""

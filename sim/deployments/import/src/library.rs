@@ -115,7 +115,7 @@ mod tests {
     fn every_row_has_its_presets() {
         for range in KnownLibrary::all().flat_map(|library| library.presets) {
             let library = range.preset;
-            let has_sentinel = !["glide", "valkey-java", "valkey-swift"].contains(&library);
+            let has_sentinel = !["glide", "valkey-java"].contains(&library);
             assert!(with_defaults(library, Standalone).is_some(), "{library}");
             assert!(with_defaults(library, Cluster).is_some(), "{library}");
             assert_eq!(

@@ -6,7 +6,7 @@ use itertools::Itertools;
 use rebound_diagnosis::words::join_with_and;
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::{Base, Behaviour, Remedy as ProposedRule};
+use rebound_sim::valkey::{Behaviour, Remedy as ProposedRule};
 use rebound_trial::features::oldest_version;
 use rebound_trial::platform::PlatformProfile;
 
@@ -200,7 +200,7 @@ impl Situation<'_> {
     /// Returns the nearest later release that has a fix, unless all nodes have that.
     fn first_release_with(&self, has_fix: fn(&Behaviour) -> bool) -> Option<&'static Behaviour> {
         let current = oldest_version(self.plan, self.version);
-        if has_fix(&current.behaviour()) {
+        if has_fix(current.plain_release()) {
             return None;
         }
         later_releases(current).find(|release| has_fix(release))
@@ -208,21 +208,30 @@ impl Situation<'_> {
 
     /// Returns the upgrade of the nodes that are older than `release`.
     pub(crate) fn upgrade(&self, remedy: &'static Remedy, release: &'static Behaviour) -> Change {
-        let mut change = self.change(remedy, upgrade_label(release.base));
         let current = oldest_version(self.plan, self.version);
-        change.sentence = describe_upgrade(current, release.base, &change.sentence);
+        let mut change = self.change(remedy, upgrade_label(current, release));
+        change.sentence = describe_upgrade(current, release, &change.sentence);
 
-        let is_older = |version: Base| version < release.base;
-        if is_older(self.version.base) {
+        let is_older = |version: &Behaviour| version.age_order() < release.age_order();
+        if is_older(self.version) {
             change.version = Some(release);
         }
 
         // A node's own version outranks `--version`.
         for node in &self.plan.nodes {
-            if node.version.is_some_and(|own| is_older(own.base)) {
-                let edit = SettingEdit::new("version", version_option(release.base));
+            if node.version.is_some_and(is_older) {
+                let edit = SettingEdit::new("version", version_option(release));
                 change.settings.push(edit.at(&node.name));
             }
+        }
+
+        let of_sentinels = self.plan.document.sentinel_version_name();
+        if of_sentinels
+            .and_then(Behaviour::named)
+            .is_some_and(is_older)
+        {
+            let edit = SettingEdit::new("version", version_option(release));
+            change.settings.push(edit.at("sentinel"));
         }
         change
     }
@@ -500,11 +509,11 @@ impl ChangeSet {
             if let Some(version) = change.version {
                 let is_release = change.is_upgrade();
                 let option = if is_release {
-                    version_option(version.base)
+                    version_option(version)
                 } else {
-                    version.name
+                    version.name.to_owned()
                 };
-                version_name = Some(option.to_owned());
+                version_name = Some(option);
             }
         }
 

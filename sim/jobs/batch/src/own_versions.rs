@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use rebound_diagnosis::words::join_nodes;
 use rebound_sim::scenario::{Plan, QuotedName, Removal, SENTINEL, ScenarioOverride, shell_word};
 use rebound_sim::sentinel::Release;
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::seeds::Seeds;
 
 /// The releases of Sentinel that a printed command compares: the last of each series.
-const SENTINEL_RELEASES: [Release; 3] = [Release::V8_0, Release::V9_0, Release::V9_1];
+const SENTINEL_RELEASES: [&str; 4] = ["8.1", "9.0", "9.1", "9.2"];
 
 /// The processes whose version is not that of each row, and the commands that vary them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -159,10 +160,10 @@ fn of_nodes(plan: &Plan, rows: &[&Behaviour]) -> Vec<OwnVersion> {
 }
 
 fn of_sentinels(plan: &Plan) -> Option<OwnVersion> {
-    let sentinels = plan.sentinel.as_ref()?;
-    (!sentinels.has_servers_version).then(|| OwnVersion {
+    let version = plan.document.sentinel_version_name()?;
+    Some(OwnVersion {
         process: SENTINEL.to_owned(),
-        version: sentinels.config.release.name().to_owned(),
+        version: version.to_owned(),
         source: OwnVersionSource::Sentinels,
     })
 }
@@ -176,9 +177,10 @@ fn vary_sentinels(plan: &Plan, own: &str, servers: &Behaviour, seeds: &Seeds) ->
         let change = format!("{KEY}={release}").parse::<ScenarioOverride>();
         change.is_ok_and(|change| plan.with_overrides(&[change]).is_ok())
     };
-    let others = SENTINEL_RELEASES.into_iter().map(Release::name);
-    let others: Vec<&str> = others
-        .filter(|name| *name != own)
+    let others: Vec<&str> = SENTINEL_RELEASES
+        .into_iter()
+        .unique_by(|name| Release::of_server(name))
+        .filter(|name| Release::of_server(name) != Release::of_server(own))
         .filter(is_valid)
         .collect();
 

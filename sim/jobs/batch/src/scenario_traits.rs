@@ -70,10 +70,6 @@ impl ScenarioTraits {
             | Remedy::CheckedPromotion
             | Remedy::IdempotentPromotion => self.runs_failover,
             Remedy::EpochRedirect | Remedy::BounceGuard => self.follows_redirects,
-            Remedy::ExpireDownReports => self.has_sentinel,
-            Remedy::AnswersByVoter | Remedy::CurableRefusals | Remedy::NoLateVotes => {
-                self.has_cluster
-            }
             Remedy::SlotsToldAtOnce | Remedy::FailoverAfterSlots => self.migrates_slots,
             Remedy::StandsWhenSynced => self.moves_replicas,
         }
@@ -86,6 +82,7 @@ impl ScenarioTraits {
             aliases: other.aliases,
             summary: other.summary,
             source: other.source,
+            release: other.release,
             base: other.base,
             remedies: other.remedies,
             ..*one
@@ -94,7 +91,7 @@ impl ScenarioTraits {
             renamed.cluster = other.cluster;
         }
         if !self.has_sentinel {
-            renamed.stale_down_reports = other.stale_down_reports;
+            renamed.sentinel = other.sentinel;
         }
         if !self.has_transactions {
             renamed.redirect_in_multi = other.redirect_in_multi;

@@ -1,6 +1,6 @@
 //! Random deployments: topology, server versions, configuration and Sentinel.
 
-use rebound_sim::valkey::{Behaviour, RedirectLoopGuard, Remedy, VERSIONS};
+use rebound_sim::valkey::{Behaviour, RedirectLoopGuard, versions};
 use serde_json::{Map, Value, json};
 
 use crate::ScenarioBackend;
@@ -161,10 +161,9 @@ fn random_node(
     let mut overrides = json!({});
     if backend == ScenarioBackend::Model {
         let version = draw.once_in(6).then(|| random_version(draw));
-        // A remedy for clients or Sentinels cannot be set for one node.
+        // A remedy for clients cannot be set for one node.
         if let Some(version) = version
             && version.client_guard == RedirectLoopGuard::AsLibrary
-            && !version.remedies.has(Remedy::ExpireDownReports)
         {
             overrides["version"] = json!(version.name);
         }
@@ -190,7 +189,7 @@ fn random_node(
 
 /// Returns a server version with up to three remedies.
 fn random_version(draw: &mut Draw) -> &'static Behaviour {
-    let mut version = draw.entry(VERSIONS);
+    let mut version = draw.entry(versions());
     for _ in 0..draw.between(0, 6).saturating_sub(3) {
         let open = version.compatible_remedies();
         if open.is_empty() {

@@ -119,7 +119,7 @@ fn everything_that_the_format_has_is_drawn() {
     wanted.extend(policies.map(|name| format!("\"library\":\"{name}\"")));
     let remedies = rebound_sim::valkey::Remedy::ALL.iter();
     wanted.extend(remedies.map(|remedy| format!("+{}", remedy.name())));
-    let versions = rebound_sim::valkey::VERSIONS.iter();
+    let versions = rebound_sim::valkey::versions().iter();
     wanted.extend(versions.map(|version| format!("\"version\":\"{}", version.name)));
     let missing: Vec<_> = wanted
         .iter()

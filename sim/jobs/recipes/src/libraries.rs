@@ -193,13 +193,16 @@ static LIBRARIES: &[KnownLibrary] = &[
         name: "valkey-go",
         declared_as: &["valkey", "valkey-go"],
         recipe: recipe!("valkey_go.go"),
-        presets: &[preset([1, 0, 0]..[2, 0, 0], "valkey-go")],
+        presets: &[
+            preset([1, 0, 0]..[1, 0, 81], "valkey-go-1.0.80"),
+            preset([1, 0, 81]..[2, 0, 0], "valkey-go"),
+        ],
         ..UNKNOWN
     },
     KnownLibrary {
         name: "rueidis",
         declared_as: &["rueidis"],
-        presets: &[preset([1, 0, 0]..[2, 0, 0], "valkey-go")],
+        presets: &[preset([1, 0, 0]..[2, 0, 0], "valkey-go-1.0.80")],
         ..UNKNOWN
     },
     KnownLibrary {
@@ -226,7 +229,8 @@ static LIBRARIES: &[KnownLibrary] = &[
         declared_as: &["se.redis*"],
         presets: &[
             preset([2, 7, 10]..[3, 0, 25], "stackexchange-redis-2"),
-            preset([3, 0, 25]..[4, 0, 0], "stackexchange-redis"),
+            preset([3, 0, 25]..[3, 4, 5], "stackexchange-redis-3.1"),
+            preset([3, 4, 5]..[4, 0, 0], "stackexchange-redis"),
         ],
         ..UNKNOWN
     },

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use rebound_sim::valkey::{Behaviour, VERSIONS};
+use rebound_sim::valkey::{Behaviour, versions};
 
 /// A file that cannot serve as a server.
 #[derive(Debug, thiserror::Error)]
@@ -68,7 +68,7 @@ impl ServerBinary {
 
         let behaviour = forced.or_else(|| Behaviour::of_server(&version_line));
         let Some(behaviour) = behaviour else {
-            let known: Vec<&str> = VERSIONS.iter().map(|behaviour| behaviour.name).collect();
+            let known: Vec<&str> = versions().iter().map(|behaviour| behaviour.name).collect();
             return Err(failed(&format!(
                 "the model has no version {label}; there are {}; \
                  --version NAME compares it with one of them anyway",

@@ -36,6 +36,7 @@ const VALKEY: Landmarks = &[
     ((8, 1), &["cluster-manual-failover-timeout"]),
     ((9, 0), &["hpexpiretime"]),
     ((9, 1), &["io-threads-always-active"]),
+    ((9, 2), &["cluster-replica-priority"]),
 ];
 
 const REDIS: Landmarks = &[((7, 4), &["hpexpiretime"])];

@@ -6,7 +6,7 @@ use rebound_batch::scenario_traits::ScenarioTraits;
 use rebound_sim::scenario::{Plan, version_named};
 use rebound_sim::valkey::{Base, Behaviour, Remedy};
 
-use crate::commands::versions::{latest_release, newer_release};
+use crate::commands::versions::newer_release;
 
 /// The release candidate with the redirect loop of Valkey issue 821, and the fixes proposed for it.
 const ISSUE_821_ROWS: [&str; 5] = [
@@ -18,19 +18,13 @@ const ISSUE_821_ROWS: [&str; 5] = [
 ];
 
 /// The unreleased remedies, a list for each row.
-const PROPOSALS: [&[Remedy]; 10] = [
+const PROPOSALS: [&[Remedy]; 8] = [
     &[Remedy::TargetHolds],
     // Alone, the first of these can leave two primaries.
     &[Remedy::DemoteWhenConnected, Remedy::CheckedPromotion],
     &[Remedy::IdempotentPromotion],
     &[Remedy::EpochRedirect],
     &[Remedy::BounceGuard],
-    &[Remedy::ExpireDownReports],
-    &[
-        Remedy::AnswersByVoter,
-        Remedy::CurableRefusals,
-        Remedy::NoLateVotes,
-    ],
     &[Remedy::SlotsToldAtOnce],
     &[Remedy::FailoverAfterSlots],
     &[Remedy::StandsWhenSynced],
@@ -68,12 +62,13 @@ fn alternatives(own: &'static Behaviour, traits: &ScenarioTraits) -> Vec<&'stati
         rows.extend(ISSUE_821_ROWS.into_iter().filter_map(Behaviour::named));
     }
 
-    let latest = latest_release();
+    let latest = Behaviour::newest();
+    rows.push(own.newest_patch());
     rows.extend(newer_release(own));
     rows.push(latest);
 
     // An upgrade comes before a proposal, so only a version that cannot be upgraded gets those.
-    if own.base >= latest.base {
+    if own.release >= latest.release {
         let proposals = PROPOSALS.into_iter().filter(|row| traits.can_use(row[0]));
         rows.extend(proposals.filter_map(|remedies| with_remedies(own, remedies)));
     }
@@ -91,9 +86,9 @@ fn with_remedies(version: &Behaviour, remedies: &[Remedy]) -> Option<&'static Be
 
 /// Explains default `rows` that a reader could mistake.
 pub fn note(rows: &[&Behaviour]) -> Option<&'static str> {
-    let latest = latest_release();
+    let latest = Behaviour::newest();
     let is_proposal =
-        |row: &&Behaviour| row.base >= latest.base && row.remedies.iter().next().is_some();
+        |row: &&Behaviour| row.release >= latest.release && row.remedies.iter().next().is_some();
 
     if rows.len() == 1 {
         Some("No newer release or remedy applies. Name other versions with --versions.")

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use rebound_batch::verify::RunSpec;
 use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS};
+use rebound_sim::valkey::stored_version_name;
 use rebound_view::TimeWindow;
 
 use crate::arguments::{OverrideArguments, load, version_named};
@@ -59,7 +60,7 @@ pub fn redraw(
     };
 
     // `details` is the diagram's data, or else the reason why the page has no diagram.
-    let version = version_named(&report.version);
+    let version = version_named(&stored_version_name(&report.version));
     let not_found = format!(
         "The scenario ({}.json, hash {}) was found neither next to the report nor in \
              scenarios/: name it with --scenario FILE, and repeat any --set, to draw the run.",

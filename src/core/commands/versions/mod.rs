@@ -9,11 +9,11 @@ use std::iter::once;
 
 use clap::Args;
 use itertools::Itertools;
-use rebound_sim::valkey::{Behaviour, FailoverRemedySet, Gate, Remedy, VERSIONS};
+use rebound_sim::valkey::{Behaviour, FailoverRemedySet, Gate, Remedy, releases, versions};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-pub use self::releases::{latest_release, newer_release};
+pub use self::releases::newer_release;
 use self::remedies::RemedyEntry;
 use self::rules::{CLUSTER, CLUSTER_NOTES, REDIS, REMEDIED, STANDALONE, VersionRuleRow};
 use crate::arguments::version_named;
@@ -145,7 +145,7 @@ impl From<&'static Behaviour> for VersionEntry {
             dual_channel_reply: rules::dual_channel_reply(version),
             snapshot_load: rules::snapshot_load(version),
             empty_stream: rules::empty_stream(version),
-            stale_down_reports: version.stale_down_reports,
+            stale_down_reports: version.sentinel.keeps_stale_down_reports,
             redis: values(REDIS),
             cluster: values(CLUSTER),
         }
@@ -156,7 +156,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let name = arguments.name.as_ref().or(arguments.version.as_ref());
     let (chosen, remedies) = match name {
         Some(name) => find(name)?,
-        None => (VERSIONS.iter().collect(), Remedy::ALL.to_vec()),
+        None => (versions().iter().collect(), Remedy::ALL.to_vec()),
     };
 
     let report = VersionList {
@@ -188,15 +188,22 @@ fn find(name: &str) -> Result<(Vec<&'static Behaviour>, Vec<Remedy>), Failure> {
 
 /// Renders the names of the versions, and a line for each remedy.
 fn render_list() -> String {
-    let (releases, remedied): (Vec<_>, Vec<_>) = VERSIONS
+    let lines = releases().chunk_by(|version| version.newest_patch().name);
+    let lines = lines
+        .into_iter()
+        .map(|(newest, mut patches)| match patches.next() {
+            Some(first) if first.name != newest && first.release.is_valkey() => {
+                format!("{} to {newest}", first.name)
+            }
+            first => first
+                .into_iter()
+                .chain(patches)
+                .map(|version| version.name)
+                .join(", "),
+        });
+    let remedied = versions()
         .iter()
-        .partition(|version| version.remedies == FailoverRemedySet::NONE);
-    let names = |versions: &[&Behaviour]| {
-        wrap(
-            &versions.iter().map(|version| version.name).join(", "),
-            "  ",
-        )
-    };
+        .filter(|version| !version.remedies.is_empty());
 
     let longest_name = Remedy::ALL.iter().map(|remedy| remedy.name().len()).max();
     // Two columns of indentation, and two after the name.
@@ -206,14 +213,14 @@ fn render_list() -> String {
         .map(|remedy| labelled(&format!("  {}", remedy.name()), column, remedy.summary()))
         .collect();
 
-    let usage = "`rebound versions NAME` describes a version or a remedy. --verbose compares the \
-                 rules of all versions.";
+    let usage = "A line such as 9.1 means its newest patch. `rebound versions NAME` describes a \
+                 version or a remedy. --verbose compares the rules of the main versions.";
     format!(
         "Versions:\n{}\nVersions with a proposed fix:\n{}\n{}{}\n{}",
-        names(&releases),
-        names(&remedied),
+        wrap(&lines.format(", ").to_string(), "  "),
+        wrap(&remedied.map(|version| version.name).join(", "), "  "),
         wrap(
-            "Remedies, which + adds to a version, as in 9.1+target-holds:",
+            "Remedies, which + adds to a version, as in 9.2+target-holds:",
             ""
         ),
         remedies,

@@ -3,9 +3,9 @@
 use rebound_sim::valkey::{
     Behaviour, DemotionTiming, ElectionDelayRule, EmptyReplStreamRule, FailoverTargetRedirectRule,
     FailureReportCountRule, Gate, GossipSelectionRule, HandOverDualChannelRule, HandOverRule,
-    LostElectionRule, PostponedUnblockRule, PromotionRetryRule, RdbDownloadMode,
-    RedirectEpochSupport, RedirectInMulti, RedirectLoopGuard, RoleBroadcastTiming,
-    RoleChangeUnblockRule, StalePacketRule, VersionRuleAccessor, VoteRefusalCountRule,
+    PostponedUnblockRule, PromotionRetryRule, RdbDownloadMode, RedirectEpochSupport,
+    RedirectInMulti, RedirectLoopGuard, RoleBroadcastTiming, RoleChangeUnblockRule,
+    StalePacketRule, VersionRuleAccessor,
 };
 
 /// One row of `rebound versions`.
@@ -50,7 +50,6 @@ impl VersionRuleRow {
             "old history too" => "restored from RDB",
             "new history" => "new only",
             "no matter" => "-",
-            "by numbers" => "by counts",
             "at reports" => "on reports",
             "at PFAIL too" => "also on PFAIL",
             "of voters" => "voters only",
@@ -127,7 +126,10 @@ pub(super) const STANDALONE: &[VersionRuleRow] = &[
     row("RDB loaded", snapshot_load),
     row("PING on empty stream", empty_stream),
     row("stale Sentinel reports", |b| {
-        yes_or_no(b.stale_down_reports)
+        yes_or_no(b.sentinel.keeps_stale_down_reports)
+    }),
+    row("Sentinel trusts relayed hellos", |b| {
+        yes_or_no(!b.sentinel.distrusts_relayed_hellos)
     }),
 ];
 
@@ -213,18 +215,13 @@ pub(super) const CLUSTER: &[VersionRuleRow] = &[
         yes_or_no(b.cluster.refusal_is_told)
     }),
     rule("refusals count", "NACKs counted", |b| {
-        match (b.cluster.refusal_is_told, b.cluster.counted_refusals) {
-            (false, _) => "no",
-            (true, VoteRefusalCountRule::All) => "all",
-            (true, VoteRefusalCountRule::Curable) => "curable",
-        }
+        either(b.cluster.refusal_is_told, "curable", "no")
     }),
     rule("votes in reach", "lost election detected", |b| {
-        match (b.cluster.refusal_is_told, b.cluster.lost_election) {
-            (false, _) => "no matter",
-            (true, LostElectionRule::ByNumbers) => "by numbers",
-            (true, LostElectionRule::ByVoter) => "by voter",
-        }
+        either(b.cluster.refusal_is_told, "by voter", "no matter")
+    }),
+    row("retried election forces votes", |b| {
+        yes_or_no(b.cluster.forces_retried_votes)
     }),
     row("late votes count", |b| yes_or_no(b.cluster.late_votes)),
     rule("restarted: votes", "votes right after restart", |b| {
@@ -375,6 +372,12 @@ pub(super) const CLUSTER: &[VersionRuleRow] = &[
     }),
     row("SHUTDOWN FAILOVER", |b| {
         yes_or_no(b.cluster.shutdown_failover)
+    }),
+    row("SHUTDOWN skips barred replicas", |b| {
+        yes_or_no(b.cluster.shutdown_respects_no_failover)
+    }),
+    row("replica cycles ignored", |b| {
+        yes_or_no(b.cluster.ignores_replica_cycles)
     }),
     rule("MEET reopens link", "MEET reopens outbound link", |b| {
         yes_or_no(b.cluster.meet_reopens_link)

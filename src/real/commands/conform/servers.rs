@@ -181,8 +181,9 @@ impl VirtualTimeServerBinaries {
         mut servers: impl Iterator<Item = usize>,
     ) -> Option<usize> {
         servers.find(|server| {
-            Behaviour::of_server(&self.binaries[*server].version_line)
-                .is_some_and(|version| version.name == behaviour.name)
+            Behaviour::of_server(&self.binaries[*server].version_line).is_some_and(|version| {
+                version.base == behaviour.base && behaviour == behaviour.plain_release()
+            })
         })
     }
 }

@@ -137,3 +137,31 @@ fn a_reworded_promotion_is_warned_of_once() {
         );
     }
 }
+
+/// A cluster with another protocol than gossip can only be formed in this way.
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_cluster_that_commands_have_formed_fails_over() {
+    let failover =
+        json!([{"at": "1s", "do": {"command": {"node": "a2", "run": ["CLUSTER FAILOVER"]}}}]);
+    let mut scenario = cluster("2s", &failover);
+    scenario["server_config"] = json!({"cluster-protocol": "gossip"});
+    scenario["clients"] =
+        json!([{"name": "app", "workload": {"pace": {"closed": {"workers": 1, "think": "20ms"}}}}]);
+    let workspace = Workspace::new();
+    write_scenario(&workspace, "3s", scenario);
+
+    for server in sampled_servers() {
+        let output = workspace.run("run s.json --seed 0 --format json --logs logs", &server);
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert_eq!(report["verdict"], "clean", "{report}");
+        assert!(
+            report["commands"]["served"].as_u64() > Some(100),
+            "{report}"
+        );
+
+        let log = std::fs::read_to_string(workspace.path().join("logs/s-seed-0/a2.log")).unwrap();
+        assert!(log.contains("via CLUSTER SET-CONFIG-EPOCH"), "{log}");
+        assert!(log.contains("Failover election won"), "{log}");
+    }
+}

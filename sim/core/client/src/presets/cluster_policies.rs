@@ -86,7 +86,6 @@ fn with_cluster(mut policy: Policy, change: impl FnOnce(&mut ClusterClientPolicy
 pub(super) fn valkey_go() -> Policy {
     let lazily = RefreshPolicy::Within(Duration::secs(1));
     in_cluster(redirecting::valkey_go(), |cluster| {
-        cluster.moved_corrects = false;
         cluster.on_moved = lazily;
         cluster.on_ask = lazily;
         cluster.on_trouble = lazily;

@@ -21,10 +21,11 @@ pub(super) const WARM_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const VALKEY_GO_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-go-cluster",
-    aliases: &["rueidis-cluster"],
+    aliases: &[],
     id: "C1",
-    represents: "valkey-go's cluster client: follows without limit and retries only reads; a \
-                 redirect or failure refreshes its slot map within a second",
+    represents: "valkey-go's cluster client: follows without limit and retries only reads; \
+                 MOVED corrects its slot, and a redirect or failure refreshes its slot map within \
+                 a second",
     read: &[
         SamePlacesAs("valkey-go-redirect"),
         At(
@@ -44,7 +45,7 @@ pub(super) const VALKEY_GO_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
             "cluster.on_moved cluster.on_ask cluster.on_trouble",
         ),
         At(
-            "cluster.go:567-599",
+            "cluster.go:752-805 of v1.0.81",
             "cluster.moved_corrects cluster.own_address",
         ),
         At("cluster.go (_refresh, redirectOrNew)", "linger"),
@@ -821,6 +822,7 @@ pub(super) const STACKEXCHANGE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibrar
     aliases: &[
         "stackexchange-redis-2-cluster",
         "stackexchange-redis-3-cluster",
+        "stackexchange-redis-3.1-cluster",
     ],
     id: "C12",
     represents: "StackExchange.Redis: follows once; only the fourth timeout closes a silent connection",

@@ -68,6 +68,7 @@ const COMPARED: &[&str] = &[
     "redisson-sentinel-recipe",
     "valkey-glide",
     "valkey-go",
+    "valkey-go-1.0.80-cluster",
     "valkey-go-cluster",
     "valkey-go-cluster-recipe",
     "valkey-go-recipe",

@@ -194,4 +194,8 @@ pub static PRESETS: &[ClientLibraryPreset] = &[
     recipes::REDISSON_CLUSTER,
     go_redis::STANDALONE_9_22,
     go_redis::CLUSTER_9_22,
+    plain::VALKEY_PY_FROM_URL,
+    older::VALKEY_GO_1_0_80_CLUSTER,
+    sentinels::STACKEXCHANGE_3_1,
+    sentinels::VALKEY_SWIFT,
 ];

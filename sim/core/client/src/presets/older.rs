@@ -200,3 +200,24 @@ fn redis_py_7() -> Policy {
         ..without_timeouts(standalone::redis_py())
     }
 }
+
+pub(super) const VALKEY_GO_1_0_80_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
+    name: "valkey-go-1.0.80-cluster",
+    aliases: &["rueidis-cluster"],
+    represents: "the cluster client of rueidis, and of valkey-go up to 1.0.80: a MOVED to a known \
+                 node does not correct its slot",
+    source: "valkey-io/valkey-go v1.0.76; redis/rueidis v1.0.76",
+    release: Some("valkey-go 1.0.80"),
+    read: &[
+        At("cluster.go:567-599", "cluster.moved_corrects"),
+        OthersAt("as in valkey-go-cluster"),
+    ],
+    build: || {
+        let mut policy = clusters::VALKEY_GO_CLUSTER.policy();
+        if let Some(cluster) = &mut policy.cluster {
+            cluster.moved_corrects = false;
+        }
+        policy
+    },
+    ..clusters::VALKEY_GO_CLUSTER
+};

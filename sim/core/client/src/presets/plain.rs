@@ -32,7 +32,7 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-go",
-    aliases: &["rueidis"],
+    aliases: &["rueidis", "valkey-go-1.0.80"],
     represents: "valkey-go with its defaults, which do not declare the capability",
     id: "P6",
     read: &[OthersAt("as in valkey-go-redirect")],
@@ -71,6 +71,24 @@ pub(super) const REDIS_PY_FROM_URL: ClientLibraryPreset = ClientLibraryPreset {
         ..standalone::redis_py()
     },
     ..standalone::REDIS_PY
+};
+
+pub(super) const VALKEY_PY_FROM_URL: ClientLibraryPreset = ClientLibraryPreset {
+    name: "valkey-py-from-url",
+    represents: "valkey-py with from_url() or a ConnectionPool, whose connections time out after 5 s",
+    read: &[
+        At(
+            "valkey/connection.py:159-211",
+            "command_timeout dial_timeout",
+        ),
+        OthersAt("as in valkey-py"),
+    ],
+    build: || Policy {
+        command_timeout: Some(Duration::secs(5)),
+        dial_timeout: Duration::secs(5),
+        ..VALKEY_PY.policy()
+    },
+    ..VALKEY_PY
 };
 
 fn without_capability(policy: Policy) -> Policy {

@@ -4,6 +4,7 @@
 //! constructors are aliases, because a recipe is tested only with the current release.
 
 use super::Citation::OthersAt;
+use super::older;
 use super::{
     ClientLibraryPreset, clusters, go_redis, plain, recipe_policies, sentinels, standalone,
 };
@@ -35,7 +36,7 @@ recipe! {
 
 recipe! {
     "valkey-py" "6.2.0", "valkey_py.py", recipe_policies::python;
-    VALKEY_PY "": plain::VALKEY_PY, ["valkey-py-redirect-recipe"];
+    VALKEY_PY "": plain::VALKEY_PY, ["valkey-py-redirect-recipe", "valkey-py-from-url-recipe"];
     VALKEY_PY_SENTINEL "-sentinel": sentinels::VALKEY_PY, [];
     VALKEY_PY_CLUSTER "-cluster": clusters::VALKEY_PY_CLUSTER, [];
 }
@@ -75,7 +76,7 @@ recipe! {
     "valkey-go" "1.0.80", "valkey_go.go", recipe_policies::valkey_go;
     VALKEY_GO "": plain::VALKEY_GO, ["valkey-go-redirect-recipe"];
     VALKEY_GO_SENTINEL "-sentinel": sentinels::VALKEY_GO, [];
-    VALKEY_GO_CLUSTER "-cluster": clusters::VALKEY_GO_CLUSTER, [];
+    VALKEY_GO_CLUSTER "-cluster": older::VALKEY_GO_1_0_80_CLUSTER, ["valkey-go-1.0.80-cluster-recipe"];
 }
 
 recipe! {

@@ -18,8 +18,8 @@ pub(super) const VALKEY_GO_REDIRECT: ClientLibraryPreset = ClientLibraryPreset {
     id: "P1",
     represents: "valkey-go since 1.0.67 with Standalone.EnableRedirect; rueidis alike. It \
                  retries only reads, without limit",
-    source: "valkey-io/valkey-go v1.0.76; redis/rueidis v1.0.76",
-    release: Some("valkey-go 1.0.76"),
+    source: "valkey-io/valkey-go v1.0.76 and its changes up to v1.0.81; redis/rueidis v1.0.76",
+    release: Some("valkey-go 1.0.81"),
     read: &[
         At("pipe.go:204", "capa"),
         At("standalone.go:96-116", "scope reach linger stale_filter"),
@@ -161,8 +161,8 @@ pub(super) const VALKEY_SWIFT: ClientLibraryPreset = ClientLibraryPreset {
     aliases: &[],
     id: "P3",
     represents: "valkey-swift: sleeps, then moves the whole client, 16 times",
-    source: "valkey-io/valkey-swift 1.4.0",
-    release: Some("valkey-swift 1.4.0"),
+    source: "valkey-io/valkey-swift 1.4.0 and its changes up to 1.7.0",
+    release: Some("valkey-swift 1.7.0"),
     read: &[
         At("ValkeyClientConfiguration.swift:325", "capa"),
         At("ValkeyClient.swift:328-358", "redirect scope"),

@@ -472,11 +472,11 @@ pub(super) const STACKEXCHANGE_2: ClientLibraryPreset = ClientLibraryPreset {
     },
 };
 
-pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
-    name: "stackexchange-redis-sentinel",
-    aliases: &["stackexchange-redis-3-sentinel"],
-    represents: "StackExchange.Redis with Sentinel since 3.0.25: asks each second while it is \
-                 not connected, and at +switch-master",
+pub(super) const STACKEXCHANGE_3_1: ClientLibraryPreset = ClientLibraryPreset {
+    name: "stackexchange-redis-3.1-sentinel",
+    aliases: &[],
+    represents: "StackExchange.Redis with Sentinel from 3.0.25 to 3.4.0: asks each second while it \
+                 is not connected, and at +switch-master",
     source: "StackExchange/StackExchange.Redis 3.1.31",
     release: Some("StackExchange.Redis 3.1.31"),
     read: &[
@@ -502,9 +502,53 @@ pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
     ..STACKEXCHANGE_2
 };
 
+/// The library asks Sentinel once `INFO` shows the demotion. The model follows the demoted node.
+pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
+    name: "stackexchange-redis-sentinel",
+    aliases: &["stackexchange-redis-3-sentinel"],
+    represents: "StackExchange.Redis with Sentinel: asks each second while it is not connected, and \
+                 at +switch-master; it leaves a demoted primary within a minute",
+    source: "StackExchange/StackExchange.Redis 3.1.31 and its changes up to 3.4.35",
+    release: Some("StackExchange.Redis 3.4.35"),
+    read: &[
+        SamePlacesAs("stackexchange-redis-3.1-sentinel"),
+        At(
+            "ConnectionMultiplexer.Sentinel.cs (RecoverDemotedPrimary)",
+            "refresh",
+        ),
+    ],
+    build: || Policy {
+        refresh: Some(Duration::secs(60)),
+        ..STACKEXCHANGE_3_1.policy()
+    },
+    ..STACKEXCHANGE_2
+};
+
+pub(super) const VALKEY_SWIFT: ClientLibraryPreset = ClientLibraryPreset {
+    name: "valkey-swift-sentinel",
+    id: "S1",
+    represents: "valkey-swift with Sentinel, since 1.7: asks before each connection, and follows \
+                 redirects",
+    read: &[
+        SamePlacesAs("valkey-swift"),
+        At(
+            "ValkeyConnectionFactory.swift:115-140 of 1.7.0",
+            "sentinel.ask sentinel.each_connection sentinel.check_role sentinel.on_switch",
+        ),
+    ],
+    build: || Policy {
+        sentinel: Some(SentinelClientPolicy {
+            check_role: true,
+            ..QUERY_BEFORE_CONNECT
+        }),
+        ..super::redirecting::valkey_swift()
+    },
+    ..super::redirecting::VALKEY_SWIFT
+};
+
 pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-go-sentinel",
-    aliases: &["rueidis-sentinel"],
+    aliases: &["rueidis-sentinel", "valkey-go-1.0.80-sentinel"],
     id: "S5",
     represents: "valkey-go with Sentinel: dials the same address until a Sentinel announces \
                  another, and retries only reads",

@@ -389,12 +389,16 @@ pub(super) const VALKEY_GO_FAILOVER: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
     name: "stackexchange-redis",
-    aliases: &["stackexchange-redis-2", "stackexchange-redis-3"],
+    aliases: &[
+        "stackexchange-redis-2",
+        "stackexchange-redis-3",
+        "stackexchange-redis-3.1",
+    ],
     id: "P6",
     represents: "StackExchange.Redis with one endpoint: a command has 5 s, and a connection that \
                  is silent for 20 s is closed",
-    source: "StackExchange/StackExchange.Redis 3.1.31",
-    release: Some("StackExchange.Redis 3.1.31"),
+    source: "StackExchange/StackExchange.Redis 3.1.31 and its changes up to 3.4.35",
+    release: Some("StackExchange.Redis 3.4.35"),
     read: &[
         At("no CLIENT CAPA in its source", "capa"),
         OthersAt("as in stackexchange-redis-cluster"),

@@ -451,3 +451,27 @@ fn libraries_have_the_same_keepalive_in_every_mode() {
     assert_eq!(policy_of("lettuce-6-cluster").keepalive, None);
     assert_eq!(policy_of("valkey-cli-cluster").keepalive, secs(15, 5, 3));
 }
+
+#[test]
+fn the_manual_names_the_release_of_each_plain_library() {
+    let manual = include_str!("../../../../../docs/formats.md");
+    let (_, list) = manual
+        .split_once("the library's current release: ")
+        .unwrap();
+    let list = list.lines().next().unwrap();
+
+    for preset in PRESETS {
+        let Some(release) = preset.release else {
+            continue;
+        };
+        let library = release
+            .split(' ')
+            .next()
+            .unwrap()
+            .to_lowercase()
+            .replace('.', "-");
+        if [library.clone(), format!("{library}-cluster")].contains(&preset.name.to_owned()) {
+            assert!(list.contains(release), "{release}");
+        }
+    }
+}

@@ -206,7 +206,7 @@ impl TrackedNodeState {
                 true
             }
             ProcessEvent::ChangesVersion { to } => {
-                self.version = Behaviour::named(to.name()).unwrap_or(self.version);
+                self.version = Behaviour::of_release(to).unwrap_or(self.version);
                 false
             }
             ProcessEvent::Terminated { .. }

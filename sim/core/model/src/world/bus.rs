@@ -176,7 +176,7 @@ impl ActiveRun<'_> {
     }
 
     /// Opens a bus connection. Only the accepting end sets `TCP_NODELAY` (`clusterAcceptHandler`;
-    /// `anetTcpGenericConnect` does not, up to 9.1).
+    /// `anetTcpGenericConnect` does not).
     pub(super) fn dial_bus(&mut self, id: NodeId, peer: NodeId, at: Time, sched: &mut Scheduler) {
         let from = self.state.plan.bus_host(id);
         let to = self.state.plan.bus_host(peer);

@@ -13,9 +13,9 @@ use rebound_engine::{RandomChooser, RandomStreamName, StreamId, Time};
 use rebound_net::{CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
 use rebound_scenario::scenario::{SENTINEL, SentinelPlan};
 use rebound_server::sentinel::{
-    ConnSlot, Context, Effect, IncomingConnSlot, Input, InstanceId, Release, Sentinel, SentinelId,
+    ConnSlot, Context, Effect, IncomingConnSlot, Input, InstanceId, Sentinel, SentinelId,
 };
-use rebound_server::valkey::{AddressBook, Behaviour, Config, Message, Remedy, Reply, Request};
+use rebound_server::valkey::{AddressBook, Config, Message, Reply, Request};
 
 /// A modelled Sentinel, with its connections and its pending inputs.
 pub(super) struct ModelledSentinel {
@@ -64,15 +64,6 @@ impl ModelledSentinel {
             tick_stream: stream("tick"),
             desync_stream: stream("desync"),
             disk_stream: stream("disk"),
-        }
-    }
-
-    /// Applies the Sentinel rule of the run's behaviour. A remedy applies to every release. Without
-    /// one, a release that the scenario names, or that its oldest node implies, takes precedence.
-    pub(super) fn apply_version(&mut self, version: &Behaviour, has_own_release: bool) {
-        if !has_own_release || version.remedies.has(Remedy::ExpireDownReports) {
-            self.sentinel
-                .set_keeps_stale_down_reports(version.stale_down_reports);
         }
     }
 
@@ -202,15 +193,8 @@ impl Process for SentinelHandle {
             }
             real::Input::Continue => run.on_sentinel_continued(id, sched),
             real::Input::ChangeVersion(index) => {
-                let version = run.restart_version(index);
-                let name = version.name.split('+').next().unwrap_or_default();
-                let release = Release::of_server(name);
-                let has_remedy = [run.state.version, version.version]
-                    .iter()
-                    .any(|behaviour| behaviour.remedies.has(Remedy::ExpireDownReports));
-                run.modelled_sentinel(id)
-                    .sentinel
-                    .set_release(release, has_remedy);
+                let release = run.restart_version(index).version.sentinel;
+                run.modelled_sentinel(id).sentinel.set_release(release);
             }
             _ => {}
         }

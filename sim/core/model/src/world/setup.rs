@@ -22,7 +22,7 @@ use rebound_engine::RandomChooser;
 use rebound_net::{HostId, Network};
 use rebound_scenario::results::can_judge;
 use rebound_scenario::scenario::{NetworkPathPlan, Plan};
-use rebound_server::sentinel::{InstanceId, Release, SentinelHelloInterner, SentinelId};
+use rebound_server::sentinel::{InstanceId, SentinelHelloInterner, SentinelId};
 use rebound_server::valkey::{
     Behaviour, InitialClusterLayout, Message, MessagePayloadStore, NodeId, RedirectLoopGuard,
     WriteId,
@@ -121,8 +121,6 @@ fn modelled_sentinels(
     };
 
     let release = plan.sentinel_release(version).unwrap_or_default();
-    let has_own_release =
-        !monitoring.has_servers_version || release != Release::of_server(version.base.name());
     let replicates =
         |node: &NodeId| plan.nodes[usize::from(node.0)].replica_of == Some(monitoring.primary);
     let replicas: Vec<NodeId> = node_ids(plan).filter(replicates).collect();
@@ -137,9 +135,7 @@ fn modelled_sentinels(
 
         let mut sentinel_plan = plan.sentinel_plan(id).expect("the plan has Sentinels");
         sentinel_plan.config.release = release;
-        let mut sentinel = ModelledSentinel::new(id, &sentinel_plan, known, chooser);
-        sentinel.apply_version(version, has_own_release);
-        sentinel
+        ModelledSentinel::new(id, &sentinel_plan, known, chooser)
     };
     plan.sentinels().map(create).collect()
 }

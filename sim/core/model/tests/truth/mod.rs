@@ -22,7 +22,7 @@ use rebound_engine::Time;
 use rebound_sim::ScenarioRunner;
 use rebound_sim::results::{CheckId, Finding};
 use rebound_sim::scenario::{Plan, parse};
-use rebound_sim::valkey::VERSIONS;
+use rebound_sim::valkey::versions;
 
 use seen::Seen;
 use sentences::examine;
@@ -85,10 +85,10 @@ fn every_finding<T: Send + Sync>(
 ) -> Vec<T> {
     let of_a_plan = |plan: &Arc<Plan>| {
         let mut told = Vec::new();
-        for (turn, version) in (0..).zip(VERSIONS) {
+        for (turn, version) in (0..).zip(versions()) {
             let mut runner = ScenarioRunner::new(plan.clone(), version);
             let rare = RARE.iter().filter(|(name, _)| *name == plan.name);
-            let in_turn = (1..IN_TURN).filter(|seed| seed % VERSIONS.len() as u64 == turn);
+            let in_turn = (1..IN_TURN).filter(|seed| seed % versions().len() as u64 == turn);
             let seeds: Vec<u64> = match &wanted {
                 Some(wanted) => wanted.clone().collect(),
                 None => std::iter::once(0).chain(in_turn).collect(),

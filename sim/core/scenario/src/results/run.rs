@@ -19,7 +19,7 @@ use strum::IntoStaticStr;
 
 /// The model version. One scenario, behaviour and seed give one trace and one set of findings within
 /// a version. `.ci/update-model --raise` raises it, and a test fails if a run changes without that.
-pub const MODEL: &str = "24";
+pub const MODEL: &str = "25";
 
 /// The verdict on a run.
 #[derive(

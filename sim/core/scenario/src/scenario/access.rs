@@ -197,6 +197,7 @@ impl Plan {
         }
 
         self.unresolved_announcement()
+            .or_else(|| self.unmodelled_cluster_protocol())
             .or_else(|| self.whole_cluster_move())
             .or_else(|| {
                 self.actions()

@@ -4,7 +4,6 @@
 //! other defaults for them, which [`state_former`] writes into a scenario.
 
 use rebound_engine::{Duration, RunLimits, Time};
-use rebound_server::sentinel::Release;
 use rebound_server::valkey::{Base, Behaviour};
 use rebound_stored::migrations::library_names::{former_meaning, rename_libraries, successor};
 use rebound_stored::migrations::scenario_format::{self, ScenarioFormat};
@@ -13,11 +12,9 @@ use serde_json::{Value, json};
 use super::error::FieldError;
 use super::load::{validate, validate_document};
 use super::overrides::ScenarioOverride;
+use super::patches;
 use super::plan::Plan;
 use super::resolve::{STANDALONE_PRESET, default_preset, limits_around_steps};
-
-/// The newest release that was compared with real servers.
-pub(super) const DEFAULT_VERSION: &str = "9.1";
 
 /// The save points of a server whose configuration has none (`initServerConfig`, 9.1.2,
 /// server.c:2342).
@@ -61,10 +58,15 @@ impl Plan {
             state_phases(&mut document, self.limits);
         }
 
+        if patches::is_recording(&document) {
+            patches::pin_all(&mut document, self.floating_patches());
+        }
+
         // A scenario may not name a release that lacks one of its commands.
-        if let Some(release) = self.sentinel_release(version) {
+        let oldest = self.oldest_version(version).plain_release();
+        if self.sentinel_release(version) == Some(oldest.sentinel) {
             let mut complete = document.clone();
-            state(&mut complete["sentinel"]["version"], release.name());
+            state(&mut complete["sentinel"]["version"], oldest.name);
             if validate_document(&complete, "").is_ok() {
                 return complete;
             }
@@ -112,16 +114,13 @@ pub(super) fn state_former(document: &Value) -> Result<Value, FieldError> {
         state_phases(&mut document, limits);
     }
 
-    let former = if plan.version.base < Base::V9_1 {
-        Release::V9_0
-    } else {
-        Release::V9_1
+    // The Sentinels were of 9.0, or of 9.1 with servers from that release on.
+    let (former, is_implied) = match (plan.version.base, plan.oldest_version(plan.version).base) {
+        (Base::V9_1 | Base::V9_2, oldest) => ("9.1", oldest >= Base::V9_1),
+        (_, oldest) => ("9.0", oldest == Base::V9_0),
     };
-    if plan
-        .sentinel_release(plan.version)
-        .is_some_and(|release| release != former)
-    {
-        state(&mut document["sentinel"]["version"], former.name());
+    if plan.sentinel.is_some() && !is_implied {
+        state(&mut document["sentinel"]["version"], former);
     }
     Ok(document)
 }

@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
-use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::action::ActionKind;
@@ -29,6 +28,7 @@ use super::unknowns::ScenarioUnknown;
 use rebound_client::Workload;
 use rebound_engine::{Duration, Schedule, TieBreak};
 use rebound_server::sentinel::{FailoverMode, Release};
+use rebound_server::valkey::version_named;
 
 /// A run that shows a symptom.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -415,7 +415,7 @@ pub struct SentinelSection {
     #[serde(default)]
     pub new: bool,
     /// Their release. Default: that of the oldest server.
-    #[schemars(with = "Option<Release>")]
+    #[schemars(with = "Option<VersionName>")]
     pub version: Option<SentinelVersion>,
     /// `down-after-milliseconds`: the silence after which a node is considered down. Default 30s.
     pub down_after: Option<Duration>,
@@ -444,7 +444,7 @@ pub struct SentinelSection {
 /// The version of Sentinels.
 #[derive(Clone, Debug)]
 pub struct SentinelVersion {
-    /// The name in the scenario, which can be more exact than the release.
+    /// The name in the scenario.
     pub name: String,
     pub release: Release,
 }
@@ -452,7 +452,9 @@ pub struct SentinelVersion {
 impl<'de> Deserialize<'de> for SentinelVersion {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let name = String::deserialize(from)?;
-        let release = Release::deserialize(StrDeserializer::<D::Error>::new(&name))?;
+        let release = version_named(&name)
+            .map_err(serde::de::Error::custom)?
+            .sentinel;
         Ok(SentinelVersion { name, release })
     }
 }

@@ -49,11 +49,18 @@ impl Plan {
             return Some(sentinels.config.release);
         }
 
-        let servers = self.nodes.iter();
-        let oldest = servers
-            .map(|node| node.version.unwrap_or(version).base)
-            .min()?;
-        Some(Release::of_server(oldest.name()))
+        Some(self.oldest_version(version).sentinel)
+    }
+
+    /// Returns the oldest version among the nodes at the start of a run under `version`.
+    pub fn oldest_version<'a>(&self, version: &'a Behaviour) -> &'a Behaviour {
+        let versions = self
+            .nodes
+            .iter()
+            .map(|node| node.version.unwrap_or(version));
+        versions
+            .min_by_key(|version| version.age_order())
+            .unwrap_or(version)
     }
 
     /// Returns an estimate of each step's time. A trigger is assumed to fire as the previous step runs,

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rebound_engine::CompactSort;
+use rebound_server::valkey::FORMER_PATCHES;
 use rebound_server::valkey::NodeId;
 use rebound_stored::decode;
 use rebound_stored::migrations::library_names::{rename_libraries, successor};
@@ -19,6 +20,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::error::{FieldError, ScenarioError};
 use super::format::ScenarioFile;
 use super::normalize::{NormalizationResult, normalize, normalize_in};
+use super::patches;
 use super::plan::Plan;
 use super::programs::requests::RequestNames;
 use super::recovery::independent_errors;
@@ -233,13 +235,19 @@ fn validate_stored(
     file: &str,
     hash: u128,
 ) -> Result<Plan, FieldError> {
-    if spelling.format() == ScenarioFormat::Current {
-        return validate(document, file, hash);
+    // The releases that wrote no format called a patch by the name of its line.
+    let mut document = Cow::Borrowed(document);
+    if patches::is_recording(&document) && ScenarioFormat::stated_in(&document).is_none() {
+        patches::pin_all(document.to_mut(), FORMER_PATCHES);
     }
 
-    let stated = defaults::state_former(document)?;
+    if spelling.format() == ScenarioFormat::Current {
+        return validate(&document, file, hash);
+    }
+
+    let stated = defaults::state_former(&document)?;
     let mut plan = validate(&stated, file, hash)?;
-    plan.former_defaults.add_differences("", document, &stated);
+    plan.former_defaults.add_differences("", &document, &stated);
     Ok(plan)
 }
 

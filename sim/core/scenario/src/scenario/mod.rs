@@ -11,6 +11,7 @@ mod action_text;
 mod budget;
 pub(crate) mod check_config;
 pub(crate) mod check_id;
+mod cluster_protocol;
 mod config_line;
 mod defaults;
 mod detection;
@@ -36,6 +37,7 @@ mod normalize;
 mod nulls;
 mod overrides;
 mod passwords;
+mod patches;
 mod percentage;
 mod plan;
 pub mod programs;
@@ -68,6 +70,7 @@ pub use action::{
 };
 pub use action_text::describe_connections;
 pub use budget::EventBudgetRates;
+pub use cluster_protocol::CLUSTER_PROTOCOL;
 pub use config_line::{quote_config_word, split_config_line, unquote};
 pub use defaults::{DEFAULT_SAVE_POINTS, spell_out, state_format};
 pub use dns::{DnsFault, DnsPlan, DnsRecord, DnsTarget};
@@ -102,7 +105,6 @@ pub use removed_libraries::removed_library;
 pub use stated_rule::RuleLine;
 pub use string_or_object::ClientPolicySpec;
 pub use syntax::to_yaml::to_yaml;
-pub use validation_status::floating_version_notice;
 
 pub use dns_format::ProxyHealthCheck;
 pub use real::{

@@ -3,10 +3,8 @@
 //! It begins with the migration of stored scenarios. Everything after this step, including stored
 //! copies of the document, sees only canonical keys and values, and no password.
 
-use std::sync::LazyLock;
-
-use serde::Deserialize;
 use serde_json::{Map, Value};
+use std::sync::LazyLock;
 
 use super::account_secrets::{AccountSecret, conceal_client_password};
 use super::error::FieldError;
@@ -14,7 +12,6 @@ use super::json_path::{join, strip_key};
 use super::nulls::remove_empty_switches;
 use super::passwords::RemovedSecrets;
 use super::shards::{self, NodeSourceIndices};
-use rebound_server::sentinel::Release;
 use rebound_server::text::quoted;
 use rebound_server::valkey::{
     Behaviour, Config, ConfigSetting, Parameter, canonical_version, parse_bytes,
@@ -261,7 +258,7 @@ impl NormalizationResult {
         }
 
         if let Some(written) = sentinel.get_mut("version") {
-            normalize_sentinel_version(written);
+            version(written);
         }
     }
 }
@@ -373,17 +370,4 @@ fn slots_to_text(object: &mut JsonObject) {
     if let Some(Value::Array(slots)) = object.get_mut("slots") {
         slots.iter_mut().for_each(number_to_text);
     }
-}
-
-/// Replaces any server version by the name of its Sentinel release.
-fn normalize_sentinel_version(value: &mut Value) {
-    version(value);
-    if Release::deserialize(&*value).is_ok() {
-        return;
-    }
-    let name = value.as_str().and_then(canonical_version);
-    let Some(name) = name.filter(|name| Behaviour::named(name).is_some()) else {
-        return;
-    };
-    *value = Release::of_server(&name).name().into();
 }

@@ -20,6 +20,7 @@ use super::normalize::{
     PASSWORD_SETTINGS, SENTINEL_SETTINGS, normalize, sets_password, setting_name,
 };
 use super::passwords::mask_passwords;
+use super::patches;
 use super::plan::{Plan, SENTINEL};
 use super::programs::NO_SCENARIO;
 use super::programs::held_request::HeldRequest;
@@ -31,6 +32,7 @@ use rebound_client::{Policy, Workload};
 use rebound_engine::ChosenValue;
 use rebound_server::text::{nearest, no_such, quoted};
 use rebound_server::valkey::Config;
+use rebound_server::valkey::version_named;
 
 /// The key that gives a random choice a value.
 const CHOOSE_KEY: &str = "choose";
@@ -87,6 +89,8 @@ enum OverrideField {
     HeldRequest,
     /// The defaults of earlier releases, for the seeds that they have kept.
     Defaults,
+    /// The patch for which the name of a line stands, for a seed that was kept with it.
+    Patch,
     /// A part to leave out.
     Without,
     /// The value of a random choice.
@@ -232,6 +236,21 @@ fn client_field(key: &str) -> Option<OverrideField> {
 }
 
 impl ScenarioOverride {
+    /// Returns the override by which the name of a line means this patch of it.
+    pub(super) fn patch(release: &str) -> ScenarioOverride {
+        ScenarioOverride {
+            target: None,
+            key: patches::KEY.to_owned(),
+            value: release.to_owned(),
+            secrets: Vec::new(),
+        }
+    }
+
+    /// Returns whether it is such an override.
+    pub fn is_patch(&self) -> bool {
+        self.key == patches::KEY
+    }
+
     /// Returns the override that gives omitted fields the defaults of releases up to `905181a`.
     pub fn former_defaults() -> ScenarioOverride {
         let (key, value) = FORMER_DEFAULTS;
@@ -331,6 +350,9 @@ impl ScenarioOverride {
         let key = self.key.as_str();
         if key == Removal::KEY {
             return OverrideField::Without;
+        }
+        if key == patches::KEY {
+            return OverrideField::Patch;
         }
         if key == CHOOSE_KEY {
             return OverrideField::Choose;
@@ -445,6 +467,7 @@ impl ScenarioOverride {
                 set(document, &path, self.switch()?.into());
             }
             OverrideField::Without
+            | OverrideField::Patch
             | OverrideField::Choose
             | OverrideField::HeldRequest
             | OverrideField::Rule
@@ -455,6 +478,10 @@ impl ScenarioOverride {
             OverrideField::Rule => {
                 remove(document, &["live"]);
                 set(document, &["rule"], value);
+            }
+            OverrideField::Patch => {
+                version_named(&self.value)?;
+                patches::pin(document, &self.value);
             }
             OverrideField::Defaults => {
                 *document = state_former(document).map_err(|error| error.message)?;

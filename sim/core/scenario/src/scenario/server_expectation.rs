@@ -36,14 +36,14 @@ impl Plan {
             return None;
         }
 
-        let name = version.base.name();
+        let name = version.plain_release().name;
         let expected = self.real.expectations.iter().find(|entry| {
             self.expect[entry.index].verdict == ExpectedVerdict::Flagged
                 && entry.releases.iter().any(|range| range.overlaps(name))
         });
         let reason = match expected {
             Some(entry) => &entry.reason,
-            None if self.crashes_by_setslot(name) => {
+            None if self.crashes_by_setslot(version) => {
                 "They crash on CLUSTER SETSLOT in a transaction."
             }
             None => return None,
@@ -57,9 +57,8 @@ impl Plan {
 
     /// Returns whether a step has `CLUSTER SETSLOT` in a transaction, under a version that then fails
     /// an assertion (`execCommand`, 9.1.2, multi.c).
-    fn crashes_by_setslot(&self, version: &str) -> bool {
-        let affected = ReleaseRange::parse("valkey-8.0 to 9.1.2");
-        affected.is_some_and(|releases| releases.overlaps(version))
+    fn crashes_by_setslot(&self, version: &Behaviour) -> bool {
+        version.release.has_defect("cluster-setslot-in-transaction")
             && self.actions().any(|action| {
                 let kinds = action.commands().iter().map(|command| command.kind());
                 kinds

@@ -13,7 +13,7 @@ use serde_json::{Map, Value};
 
 use rebound_client::{PRESETS, Policy};
 use rebound_engine::Duration;
-use rebound_server::valkey::{Config, InjectedDefect, Remedy, VERSIONS};
+use rebound_server::valkey::{Config, InjectedDefect, Remedy, SHIPPED_REMEDIES, versions};
 
 /// A distribution of delays: a duration, or an object that names a shape.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -376,14 +376,15 @@ impl JsonSchema for VersionName {
     }
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        let names: Vec<&str> = VERSIONS
+        let names: Vec<&str> = versions()
             .iter()
             .flat_map(|b| [b.name].into_iter().chain(b.aliases.iter().copied()))
             .collect();
         // The pattern allows any remedies. Their compatibility is checked when the name is
         // resolved.
         let pattern = |names: &[&str]| names.join("|").replace('.', "\\.").replace('+', "\\+");
-        let remedies = Remedy::ALL.map(Remedy::name);
+        let mut remedies = Remedy::ALL.map(Remedy::name).to_vec();
+        remedies.extend(SHIPPED_REMEDIES.map(|(name, _)| name));
         let release = r"(redis-)?[0-9]+\.[0-9]+(\.[0-9]+)?";
         let versions = format!("{}|{release}", pattern(&names));
         let defects = InjectedDefect::ALL.map(InjectedDefect::name).join("|");

@@ -1,19 +1,7 @@
 //! Identifies the simulated server versions that have not been validated against real servers.
 
 use super::Plan;
-use rebound_server::valkey::{Base, Behaviour, canonical_version};
-
-/// Returns a notice if `version` is a tag that can mean a later release than the one that it selects,
-/// such as `9` or `valkey/valkey:latest`.
-pub fn floating_version_notice(version: &str) -> Option<String> {
-    let is_floating = canonical_version(version)? == "9.1" && !version.contains("9.1");
-    is_floating.then(|| {
-        format!(
-            "Version \"{version}\" runs as 9.1, the newest that was compared with a server. As of \
-             January 2027 it can mean 9.2, which the model has in part, from its source alone."
-        )
-    })
-}
+use rebound_server::valkey::{Base, Behaviour};
 
 impl Plan {
     /// Names the first version of a run whose rules were never compared with real servers in this
@@ -23,12 +11,12 @@ impl Plan {
             return None;
         }
 
-        let bases = self
+        let mut versions = self
             .nodes
             .iter()
-            .map(|node| node.version.unwrap_or(version).base);
-        let unvalidated = |base: &Base| match base {
-            Base::V9_2 | Base::Redis8_0 => true,
+            .map(|node| node.version.unwrap_or(version));
+        let unvalidated = |version: &&Behaviour| match version.base {
+            Base::Redis8_0 => true,
             Base::V7_2_7 | Base::V8_1_1 => self.cluster.is_some(),
             Base::V6_2_7
             | Base::V6_2
@@ -39,17 +27,18 @@ impl Plan {
             | Base::V8_1
             | Base::V9_0
             | Base::V9_1
+            | Base::V9_2
             | Base::Redis7_4
             | Base::Redis8_6
             | Base::Redis8_8 => false,
         };
 
-        bases.into_iter().find(unvalidated).map(|base| {
+        versions.find(unvalidated).map(|version| {
             let clusters = match self.cluster {
                 Some(_) => "clusters of ",
                 None => "",
             };
-            format!("{clusters}{}", base.behaviour().name)
+            format!("{clusters}{}", version.plain_release().name)
         })
     }
 }
@@ -58,24 +47,6 @@ impl Plan {
 mod tests {
     use crate::scenario::parse;
     use rebound_server::valkey::Behaviour;
-
-    #[test]
-    fn only_a_tag_without_a_minor_version_can_mean_9_2() {
-        let is_floating = |version| super::floating_version_notice(version).is_some();
-        for version in ["9", "latest", "valkey/valkey:9-alpine", "valkey:alpine"] {
-            assert!(is_floating(version), "{version}");
-        }
-        for version in [
-            "9.1",
-            "valkey:9.1-alpine",
-            "9.2",
-            "8",
-            "redis:latest",
-            "merged",
-        ] {
-            assert!(!is_floating(version), "{version}");
-        }
-    }
 
     fn status(rest: &str, version: &str) -> Option<String> {
         let text = format!(r#"{{"name": "one", "nodes": [{{"name": "a"}}] {rest}}}"#);
@@ -87,7 +58,7 @@ mod tests {
     fn validation_depends_on_version_and_mode() {
         assert_eq!(status("", "7.2.7"), None);
         assert_eq!(status("", "9.1"), None);
-        assert_eq!(status("", "9.2").as_deref(), Some("9.2"));
+        assert_eq!(status("", "redis-8.0").as_deref(), Some("redis-8.0"));
         let cluster = r#", "cluster": {}"#;
         assert_eq!(status(cluster, "9.1"), None);
         assert_eq!(status(cluster, "6.2"), None);
@@ -101,9 +72,9 @@ mod tests {
     #[test]
     fn a_single_node_of_another_version_counts() {
         let text = r#"{"name": "two", "nodes": [{"name": "a"},
-            {"name": "b", "replica_of": "a", "version": "9.2"}]}"#;
+            {"name": "b", "replica_of": "a", "version": "redis-8.0"}]}"#;
         let plan = parse(text, "two.json").expect("a scenario");
         let version = Behaviour::named("9.1").expect("a behaviour");
-        assert_eq!(plan.not_compared(version).as_deref(), Some("9.2"));
+        assert_eq!(plan.not_compared(version).as_deref(), Some("redis-8.0"));
     }
 }

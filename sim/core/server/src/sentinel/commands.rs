@@ -1,5 +1,6 @@
 //! Commands that Sentinel serves to other Sentinels and to clients (`sentinelCommand`, 8.0.1).
 
+use super::hello::HelloRoute;
 use super::interface::{Context, Effect, IncomingConnSlot};
 use super::{EVENTS, InstanceId, Sentinel, SentinelEvent, SentinelQuery, SentinelReply};
 use crate::valkey::{Command, ConnSlot, ErrorKind, Reply, Request, RequestTag};
@@ -18,7 +19,7 @@ impl Sentinel {
         } else if let Command::Hello(hello) = command {
             // `sentinelPublishCommand`: a hello message sent directly by a peer.
             let hello = ctx.hellos.get(hello);
-            self.process_hello(hello, ctx);
+            self.process_hello(hello, HelloRoute::Direct, ctx);
             Reply::Int(1)
         } else if command == Command::Subscribe(EVENTS) {
             // `EVENTS` stands for all channels (`PSUBSCRIBE *`).

@@ -51,11 +51,11 @@ impl Sentinel {
     /// at once (`forced`) when a failover starts. During a failover the query also requests a vote.
     /// Replies expire after five seconds.
     ///
-    /// 9.1 returns early while the primary is up (9.1.2, sentinel.c:4583), so nothing expires then.
+    /// 9.1.0 to 9.1.3 return early while the primary is up (9.1.2, sentinel.c:4583), so nothing expires then.
     /// The next `sentinelCheckObjectivelyDown` runs first, and counts reports of any age.
     pub(super) fn ask_peers(&mut self, forced: bool, ctx: &mut Context<'_>) {
         let down = self.instances[self.primary_index()].is_sdown;
-        if !down && self.keeps_stale_down_reports {
+        if !down && self.config.release.keeps_stale_down_reports {
             return;
         }
 

@@ -125,7 +125,7 @@ impl Sentinel {
             return;
         }
         self.start_failover(mode, ctx);
-        if self.config.release.coordinates() {
+        if self.config.release.coordinates {
             let index = self.primary_index();
             let primary = &mut self.instances[index];
             primary.is_sdown = true;

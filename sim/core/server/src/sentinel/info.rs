@@ -115,7 +115,7 @@ impl Sentinel {
         self.force_hello_update();
         if self.failover.mode == FailoverMode::Coordinated {
             let sent = self.send_kill_clients(self.primary_index(), ctx);
-            if !sent && self.config.release.dies_without_old_primary() {
+            if !sent && self.config.release.dies_without_old_primary {
                 ctx.effects.push(Effect::Die);
                 return;
             }
@@ -143,7 +143,7 @@ impl Sentinel {
     fn fix_replica_config(&mut self, index: usize, ctx: &mut Context<'_>) {
         let wait = self.config.failover_timeout;
         let instance = &self.instances[index];
-        let stuck = self.config.release.coordinates()
+        let stuck = self.config.release.coordinates
             && instance.failing_over
             && elapsed_exceeds(ctx.now, instance.failing_over_since, wait);
         let wrong_primary = instance.follows != Some(AddressBook::of(self.primary))
@@ -174,7 +174,7 @@ impl Sentinel {
     }
 
     /// `sentinelPrimaryLooksSane`
-    fn primary_looks_sane(&self, now: Time) -> bool {
+    pub(super) fn primary_looks_sane(&self, now: Time) -> bool {
         let primary = &self.instances[self.primary_index()];
         primary.role == Role::Primary
             && !primary.is_sdown

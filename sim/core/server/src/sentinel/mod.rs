@@ -16,7 +16,6 @@ mod instance;
 mod interface;
 mod monitor;
 mod reconfigure;
-mod release;
 mod report;
 mod requests;
 mod switch;
@@ -25,6 +24,7 @@ mod timers;
 #[cfg(test)]
 mod tests;
 
+pub use crate::valkey::Release;
 pub use crate::valkey::sentinel_messages::{
     EVENTS, HELLO, InstanceId, SentinelEvent, SentinelHello, SentinelHelloId,
     SentinelHelloInterner, SentinelId, SentinelQuery, SentinelReply, Vote,
@@ -32,7 +32,6 @@ pub use crate::valkey::sentinel_messages::{
 pub use failover::FailoverMode;
 pub use interface::{ConnSlot, Context, Effect, IncomingConnSlot, Input, SentinelCommand};
 pub use reconfigure::SentinelSetting;
-pub use release::Release;
 pub use report::{MonitoredInstanceInfo, SentinelInfo};
 pub use timers::SentinelTimers;
 
@@ -95,10 +94,8 @@ impl Default for SentinelConfig {
 pub struct Sentinel {
     id: SentinelId,
     config: SentinelConfig,
-    /// The peers' reports do not expire while this Sentinel considers the primary up.
-    keeps_stale_down_reports: bool,
-    /// `config` and `keeps_stale_down_reports` at the start of a run.
-    initial: (SentinelConfig, bool),
+    /// `config` at the start of a run.
+    initial: SentinelConfig,
     /// `false` from `SENTINEL REMOVE` until `SENTINEL MONITOR`.
     monitors: bool,
     /// The addresses under which a primary's `INFO` lists replicas that have moved.
@@ -140,8 +137,7 @@ impl Sentinel {
     ) -> Sentinel {
         let mut sentinel = Sentinel {
             id,
-            keeps_stale_down_reports: config.release.keeps_stale_down_reports(),
-            initial: (config.clone(), config.release.keeps_stale_down_reports()),
+            initial: config.clone(),
             monitors: true,
             moved_replicas: BTreeMap::new(),
             config,
@@ -163,17 +159,9 @@ impl Sentinel {
         sentinel
     }
 
-    /// Overrides the release's rule for whether the peers' reports that the primary is down outlive
-    /// an outage.
-    pub fn set_keeps_stale_down_reports(&mut self, keeps: bool) {
-        self.keeps_stale_down_reports = keeps;
-        self.initial.1 = keeps;
-    }
-
     /// Restores the initial state for a new run.
     pub fn reset(&mut self) {
-        self.config.clone_from(&self.initial.0);
-        self.keeps_stale_down_reports = self.initial.1;
+        self.config.clone_from(&self.initial);
         self.monitors = true;
         self.moved_replicas.clear();
         self.primary = self.configured_primary;
@@ -199,7 +187,6 @@ impl Sentinel {
         let Sentinel {
             id: _,
             config: _,
-            keeps_stale_down_reports: _,
             configured_primary: _,
             initial: _,
             moved_replicas: _,

@@ -1,6 +1,7 @@
 //! Sentinel's timer: reconnection, periodic commands and `SDOWN` detection
 //! (`sentinelHandleValkeyInstance`, 8.0.1).
 
+use super::hello::HelloRoute;
 use super::instance::InstanceLinkState;
 use super::interface::{ConnSlot, Context, Effect};
 use super::{HELLO, HZ, InstanceId, MAX_PENDING, Sentinel, SentinelEvent, elapsed_exceeds};
@@ -204,7 +205,7 @@ impl Sentinel {
     /// Sentinel checks this since 9.0 (PR 1292).
     fn would_be_postponed(&self, index: usize) -> bool {
         let coordinates = self.is_primary(index) && self.failover.is_coordinating();
-        self.config.release.coordinates() && (coordinates || self.instances[index].failing_over)
+        self.config.release.coordinates && (coordinates || self.instances[index].failing_over)
     }
 
     /// Handles a reply, or a message on the subscription.
@@ -225,7 +226,7 @@ impl Sentinel {
             if let Reply::Published(message) = reply
                 && let Some(hello) = message.hello_id()
             {
-                self.process_hello(ctx.hellos.get(hello), ctx);
+                self.process_hello(ctx.hellos.get(hello), HelloRoute::Relayed, ctx);
             }
             return;
         }

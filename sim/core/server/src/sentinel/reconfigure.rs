@@ -92,10 +92,8 @@ impl SentinelCommand {
 
 impl Sentinel {
     /// Changes the release of a stopped Sentinel, for the rest of the run.
-    /// `has_remedy` is `true` under `expire-down-reports`, which applies to every release.
-    pub fn set_release(&mut self, release: Release, has_remedy: bool) {
+    pub fn set_release(&mut self, release: Release) {
         self.config.release = release;
-        self.keeps_stale_down_reports = release.keeps_stale_down_reports() && !has_remedy;
     }
 
     /// Records that a primary's `INFO` lists `node` under `address` from here on.
@@ -107,7 +105,7 @@ impl Sentinel {
     /// (`commandCheckArity`, 8.0.1). Such a command has no effect and causes no event.
     pub fn arity_error(&self, command: SentinelCommand) -> Option<&'static str> {
         let is_coordinated = command == SentinelCommand::Failover(FailoverMode::Coordinated);
-        (is_coordinated && !self.config.release.coordinates())
+        (is_coordinated && !self.config.release.coordinates)
             .then_some("ERR wrong number of arguments for 'sentinel|failover' command")
     }
 

@@ -5,7 +5,7 @@ use super::Sentinel;
 use super::instance::InstanceLinkState;
 use super::interface::{ConnSlot, Context, Effect};
 use super::monitor::SentinelRequestKind;
-use super::release::FailoverAbortPolicy;
+use crate::valkey::FailoverAbortPolicy;
 use crate::valkey::{AddressBook, ClientType, Command, NodeId, PauseKind, Request};
 use rebound_engine::Duration;
 
@@ -64,7 +64,7 @@ impl Sentinel {
         ctx: &mut Context<'_>,
     ) -> bool {
         // REPLICAOF is refused in a failover.
-        let aborts = match self.config.release.abort_policy() {
+        let aborts = match self.config.release.abort_policy {
             FailoverAbortPolicy::Never => false,
             FailoverAbortPolicy::Always => true,
             FailoverAbortPolicy::InFailover => self.instances[index].failing_over,

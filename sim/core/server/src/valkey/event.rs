@@ -467,7 +467,7 @@ pub enum ProcessEvent {
     /// The next process will run another modelled version.
     ChangesVersion {
         /// The new version.
-        to: super::Base,
+        to: super::ServerRelease,
     },
 }
 

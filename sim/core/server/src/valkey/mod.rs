@@ -76,11 +76,15 @@ pub use version::{
     Base, Behaviour, ClusterRules, DemotionTiming, ElectionDelayRule, EmptyReplStreamRule,
     ErrorWording, FailoverRemedySet, FailoverTargetRedirectRule, FailureReportCountRule, Gate,
     GossipSelectionRule, HandOverDualChannelRule, InjectedDefect, LegacyRedisRules,
-    LostElectionRule, OpaqueServerBinaries, PostponedUnblockRule, PromotionCheck,
-    PromotionRetryRule, RdbDownloadMode, RedirectEpochSupport, RedirectInMulti, RedirectLoopGuard,
-    Remedy, RemedyTargetRule, RoleBroadcastTiming, RoleChangeUnblockRule, ServerBuild,
-    StalePacketRule, VERSIONS, VersionNameError, VersionRuleAccessor, VoteRefusalCountRule,
-    binaries_missing, defect_named, version_named,
+    OpaqueServerBinaries, PostponedUnblockRule, PromotionCheck, PromotionRetryRule,
+    RdbDownloadMode, RedirectEpochSupport, RedirectInMulti, RedirectLoopGuard, Remedy,
+    RemedyTargetRule, RoleBroadcastTiming, RoleChangeUnblockRule, ServerBuild, StalePacketRule,
+    VersionNameError, VersionRuleAccessor, binaries_missing, defect_named, version_named,
+};
+pub use version::{
+    FORMER_PATCHES, FailoverAbortPolicy, KNOWN_DEFECTS, KnownDefect, RULE_CHANGES, Release,
+    RuleChange, SHIPPED_REMEDIES, ServerRelease, releases, stored_version_name, versions,
+    with_patch,
 };
 pub use version::{
     HandOverRule, RuleAccess, RuleAction, RuleCase, RuleClients, RuleMoment, RuleResponse,

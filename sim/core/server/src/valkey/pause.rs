@@ -235,7 +235,7 @@ mod tests {
     /// In 6.2, `CLIENT PAUSE` and a failover share one pause.
     #[test]
     fn a_shared_pause_is_lifted_for_all_purposes() {
-        let shared = || PauseTable::of(&LegacyRedisRules::V6_2);
+        let shared = || PauseTable::of(&crate::valkey::Base::V6_2.behaviour().redis);
         let failover = |table: &mut PauseTable| {
             let purpose = PausePurpose::DuringFailover;
             table.pause(NOW, purpose, Time::NEVER, PausedActions::WRITE_SET)

@@ -268,7 +268,7 @@ pub(super) fn process_event_label(what: ProcessEvent) -> String {
         ProcessEvent::ShutsDown { .. } => "shuts down".to_owned(),
         ProcessEvent::Terminated { .. } => "SIGTERM".to_owned(),
         ProcessEvent::Moves { .. } => "gets a new address".to_owned(),
-        ProcessEvent::ChangesVersion { to } => format!("changes to {}", to.name()),
+        ProcessEvent::ChangesVersion { to } => format!("changes to {to}"),
         ProcessEvent::ReachedBy { .. } => "address now points here".to_owned(),
         ProcessEvent::OutputBufferFull { .. } => "output buffer limit".to_owned(),
         ProcessEvent::SnapshotRejected { rdb_version } => format!("rejects RDB {rdb_version}"),

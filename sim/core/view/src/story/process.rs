@@ -28,7 +28,7 @@ pub(super) fn describe_event(names: DisplayNames<'_>, what: ProcessEvent) -> Str
             names.address(to)
         ),
         ProcessEvent::ChangesVersion { to } => {
-            format!("restarts as version {}", to.name())
+            format!("restarts as version {to}")
         }
         ProcessEvent::ReachedBy { name } => format!(
             "is the new target of {}; open connections stay",

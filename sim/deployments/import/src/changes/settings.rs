@@ -100,8 +100,8 @@ impl WantedSetting {
                 self.is_subcommand(directive, "monitor") || self.is_set_by(directive)
             })
         } else {
-            // A file with only users is an ACL file.
-            process.container.is_some() || directives.any(|directive| !directive.is("user"))
+            // A file with only users and roles is an ACL file.
+            process.container.is_some() || directives.any(|directive| !directive.is_acl_line())
         }
     }
 
@@ -442,9 +442,9 @@ impl WantedSetting {
     }
 }
 
-/// Returns whether `directive` is in a configuration file. An ACL file has only users.
+/// Returns whether `directive` is in a configuration file. An ACL file has only users and roles.
 fn is_in_file(directive: &ConfigDirective) -> bool {
-    directive.source != Some(SettingSource::Argument) && !directive.is("user")
+    directive.source != Some(SettingSource::Argument) && !directive.is_acl_line()
 }
 
 /// Returns the server's name in a script, which the container's own arguments do not reach.

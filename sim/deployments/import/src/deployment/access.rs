@@ -1,4 +1,4 @@
-//! Import of passwords, ACL users and renamed commands.
+//! Import of passwords, ACL users and roles, and renamed commands.
 //!
 //! Passwords are kept as they are until the scenario is loaded, which masks them.
 
@@ -13,8 +13,8 @@ use crate::template::is_placeholder;
 
 /// The ACL rules that are single words (`ACLSetUser`, acl.c).
 const ACL_KEYWORDS: &str = "on off nopass resetpass reset allkeys resetkeys allchannels \
-    resetchannels allcommands nocommands alldbs resetdbs clearselectors sanitize-payload \
-    skip-sanitize-payload";
+    resetchannels allcommands nocommands alldbs resetdbs resetroles clearselectors \
+    sanitize-payload skip-sanitize-payload";
 
 /// Replaces the new names of commands, which serve as passwords, with `renamed-1` and so on.
 pub(crate) fn mask_command_names(processes: &mut [ProcessConfig]) {
@@ -69,7 +69,7 @@ pub(crate) fn import(
     let key = name.replace("primary", "master");
 
     match (name, &arguments[..]) {
-        ("user", [_, rules @ ..]) => {
+        ("user" | "role", [_, rules @ ..]) => {
             if let Some(index) = rules.iter().position(|rule| !is_acl_rule(rule)) {
                 let found = if is_placeholder(&rules[index]) {
                     "a template's placeholder"
@@ -119,6 +119,7 @@ fn is_acl_rule(rule: &str) -> bool {
         || inner.is_empty()
         || inner.starts_with(['+', '-', '~', '%', '&'])
         || inner.starts_with("db=")
+        || inner.starts_with("role=")
         || ACL_KEYWORDS
             .split(' ')
             .any(|keyword| keyword.eq_ignore_ascii_case(inner))

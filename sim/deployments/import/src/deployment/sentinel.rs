@@ -227,7 +227,7 @@ impl ImportedSentinel {
             self.settings.note_missing_file(directive, notes);
         }
         let treatment = match catalog::classify(&name, &directive.value()) {
-            _ if matches!(&*name, "requirepass" | "user") => {
+            _ if matches!(&*name, "requirepass" | "user" | "role") => {
                 access::import(
                     (&name, None),
                     directive,

@@ -36,7 +36,8 @@ const IDLE_RATE: u64 = 20;
 
 /// Presets whose library has another common constructor, which `CLIENT LIST` does not reveal: the
 /// preset, its constructor, the other one, and the preset of that.
-const CONSTRUCTORS: [[&str; 4]; 4] = [
+const CONSTRUCTORS: [[&str; 4]; 5] = [
+    ["valkey-py", "Valkey()", "from_url()", "valkey-py-from-url"],
     ["redis-py", "Redis()", "from_url()", "redis-py-from-url"],
     ["redis-py-7", "Redis()", "from_url()", "redis-py-5"],
     [

@@ -1,6 +1,5 @@
 //! The versions that the servers run before and after a drill.
 
-use rebound_sim::scenario::floating_version_notice;
 use rebound_sim::valkey::{canonical_version, is_newer_than_model, nearest_version, version_named};
 
 use crate::deployment::ImportedDeployment;
@@ -38,14 +37,6 @@ pub(crate) fn modelled(text: &str, notes: &mut ImportNotes) -> Result<String, St
     Ok(nearest.to_owned())
 }
 
-/// Like [`modelled`], for the user's own tag, which may stand for a later release by now.
-fn of_input(text: &str, notes: &mut ImportNotes) -> Result<String, String> {
-    if let Some(notice) = floating_version_notice(text) {
-        notes.assume(notice);
-    }
-    modelled(text, notes)
-}
-
 /// Returns the version of a container's image, if its tag has one.
 pub(crate) fn of_image(
     settings: &ImportedSettings,
@@ -55,7 +46,7 @@ pub(crate) fn of_image(
         .container
         .as_ref()
         .and_then(|facts| facts.version.as_deref());
-    tag.map(|tag| of_input(tag, notes))
+    tag.map(|tag| modelled(tag, notes))
         .transpose()
         .map_err(|why| {
             format!(
@@ -72,7 +63,7 @@ pub(crate) fn stated(
     notes: &mut ImportNotes,
 ) -> Result<Option<String>, String> {
     if let Some(text) = &options.from {
-        return of_input(text, notes)
+        return modelled(text, notes)
             .map(Some)
             .map_err(|why| format!("--from: {why}"));
     }

@@ -108,7 +108,7 @@ pub(crate) fn split_pairs(pairs: Vec<ConfigDirective>) -> Vec<Vec<ConfigDirectiv
             && is_known(&pair.name)
             && !is_listed(&pair.name, "port *-priority replica-announced");
         let begins_instance = pair.name == "name";
-        let is_repeated = pair.name != "user" && names.contains(&pair.name);
+        let is_repeated = !pair.is_acl_line() && names.contains(&pair.name);
         if parts.is_empty() || begins_instance || leaves_instance || is_repeated {
             parts.push(Vec::new());
             names.clear();

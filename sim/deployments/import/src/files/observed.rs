@@ -43,9 +43,9 @@ impl ProcessConfig {
         is_whole && !self.is_sentinel && !self.sets("include")
     }
 
-    /// A text with only `user` lines shows no settings.
+    /// A text with only users and roles shows no settings.
     fn is_acl_file(&self) -> bool {
-        self.directives.iter().all(|directive| directive.is("user"))
+        self.directives.iter().all(ConfigDirective::is_acl_line)
     }
 
     /// Returns whether the prompt of `reply` has a name of this container.
@@ -319,7 +319,7 @@ fn override_settings(process: &mut ProcessConfig, reply: &ProcessConfig, only_fi
         if !is_kept {
             process
                 .directives
-                .retain(|directive| name == "user" || !directive.is(&name));
+                .retain(|directive| observed.is_acl_line() || !directive.is(&name));
             process.directives.push(observed.clone());
         }
     }

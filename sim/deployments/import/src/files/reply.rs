@@ -41,7 +41,8 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<ConfigD
     };
 
     // `ACL LIST` has a whole directive in each item.
-    let pairs = if items.first()?.text.starts_with("user ") {
+    let first_word = items.first()?.text.split_once(' ');
+    let pairs = if matches!(first_word, Some(("user" | "role", _))) {
         directive::parse(&items, &mut errors)
     } else {
         pair_items(&items, &mut errors)

@@ -53,7 +53,7 @@ const REDIRECT_OPTION: Remedy = Remedy {
     ],
     applies: |at| {
         let is_direct = at.plan.proxies.is_empty() && at.plan.platform.is_none();
-        let can_redirect = oldest_version(at.plan, at.version).behaviour().capa;
+        let can_redirect = oldest_version(at.plan, at.version).capa;
         is_direct && can_redirect && at.plan.sentinel.is_none()
     },
     price: "The clients must be able to reach every node. After a redirect they keep that node's \

@@ -256,7 +256,7 @@ pub(super) const ROWS: &[Remedy] = &[
             Finding(Cause::Error("TRYAGAIN")),
         ],
         applies: |at| {
-            let oldest = oldest_version(at.plan, at.version).behaviour();
+            let oldest = oldest_version(at.plan, at.version);
             is_cluster(at) && oldest.cluster.atomic_slot_migration
         },
         edit: Edit::Timeline {

@@ -95,6 +95,31 @@ pub(super) const ROWS: &[Remedy] = &[
         ..ROW
     },
     Remedy {
+        name: "upgrade-to-expire-down-reports",
+        causes: &[Finding(Cause::StaleReports)],
+        edit: Edit::Upgrade(|release| !release.sentinel.keeps_stale_down_reports),
+        sentence: Fixed("Since 9.1.4, Sentinel forgets old reports of an outage (PR 4913)."),
+        ..ROW
+    },
+    Remedy {
+        name: "upgrade-to-discard-late-votes",
+        causes: &[Finding(Cause::OldVotes), Finding(Cause::BothWon)],
+        edit: Edit::Upgrade(|release| !release.cluster.late_votes),
+        sentence: Fixed("Since 9.2.0, the votes of an earlier election do not count (PR 4655)."),
+        ..ROW
+    },
+    Remedy {
+        name: "upgrade-to-spare-recovered-primaries",
+        causes: &[Finding(Cause::TwoHistories), Finding(Cause::Promotion)],
+        applies: |at| at.plan.cluster.is_some(),
+        edit: Edit::Upgrade(|release| !release.cluster.forces_retried_votes),
+        sentence: Fixed(
+            "Since 9.1.5 and 9.2.2, a retried election cannot replace a primary that the voters \
+             can reach (PR 5446).",
+        ),
+        ..ROW
+    },
+    Remedy {
         name: "idempotent-promotion",
         causes: &[RivalPrimaries],
         applies: runs_failover,
@@ -139,26 +164,6 @@ pub(super) const ROWS: &[Remedy] = &[
         ..PROPOSAL
     },
     Remedy {
-        name: "answers-by-voter",
-        causes: &[Finding(Cause::PrimaryDied)],
-        applies: |at| at.plan.cluster.is_some(),
-        edit: Edit::Proposal(&[ProposedRule::AnswersByVoter]),
-        ..PROPOSAL
-    },
-    Remedy {
-        name: "curable-refusals",
-        causes: &[Finding(Cause::PrimaryDied)],
-        applies: |at| at.plan.cluster.is_some(),
-        edit: Edit::Proposal(&[ProposedRule::CurableRefusals]),
-        ..PROPOSAL
-    },
-    Remedy {
-        name: "no-late-votes",
-        causes: &[Finding(Cause::OldVotes), Finding(Cause::BothWon)],
-        edit: Edit::Proposal(&[ProposedRule::NoLateVotes]),
-        ..PROPOSAL
-    },
-    Remedy {
         name: "slots-told-at-once",
         causes: &[Finding(Cause::BackToSource), Finding(Cause::ToAnotherShard)],
         edit: Edit::Proposal(&[ProposedRule::SlotsToldAtOnce]),
@@ -168,13 +173,6 @@ pub(super) const ROWS: &[Remedy] = &[
         name: "failover-after-slots",
         causes: &[Finding(Cause::BackToSource), Finding(Cause::ToAnotherShard)],
         edit: Edit::Proposal(&[ProposedRule::FailoverAfterSlots]),
-        ..PROPOSAL
-    },
-    Remedy {
-        name: "expire-down-reports",
-        causes: &[Finding(Cause::StaleReports)],
-        edit: Edit::Proposal(&[ProposedRule::ExpireDownReports]),
-        sentence: Fixed("An unreleased proposal, which restores a rule of 9.0"),
         ..PROPOSAL
     },
 ];

@@ -384,7 +384,7 @@ fn waits_for_loading_primary(at: &Situation<'_>) -> bool {
     };
     let loads_slowly = configs(at.plan).any(|config| config.dataset_load > Duration::secs(1));
     // The setting is new in Redis 7.0.
-    let has_setting = oldest_version(at.plan, at.version) > Base::V6_2;
+    let has_setting = oldest_version(at.plan, at.version).base > Base::V6_2;
     sentinel.config.reboot_down_after.is_none() && loads_slowly && has_setting
 }
 

@@ -11,7 +11,7 @@ use rebound_sim::results::{
     SweepTally,
 };
 use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::{Behaviour, Remedy, VersionRuleAccessor};
+use rebound_sim::valkey::{Base, Behaviour, Remedy, VersionRuleAccessor, releases};
 use rebound_sim::world::ScenarioRunner;
 
 use crate::error::Error;
@@ -136,10 +136,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         sample: (!has_sample && options.plan.choices.is_none()).then(|| wider_sample(options)),
         runs: BTreeMap::from([(options.version.name, start)]),
     };
-    let versions: Vec<&Behaviour> = (options.version.base.lineage())
-        .filter_map(|base| Behaviour::named(base.name()))
-        .collect();
-    let rows = bisection.try_all(&versions, options.version)?;
+    let (versions, rows) = bisection.try_releases()?;
     report.turns = bisection.find_boundaries(&versions, &rows)?;
     report.versions = rows
         .iter()
@@ -164,6 +161,25 @@ fn narrow(seeds: &mut Seeds, runs: &mut Vec<BisectedRun>, count: usize) {
 
     let start = seeds.0.start + skipped as u64;
     *seeds = Seeds(start..start + runs.len() as u64);
+}
+
+fn sort_releases(releases: &mut Vec<&Behaviour>) {
+    releases.sort_by_key(|release| release.age_order());
+    releases.dedup_by_key(|release| release.name);
+}
+
+/// Returns the patches of `newer`'s line that come after `older`, and begin a set of rules that differs
+/// from that of their predecessor.
+fn changed_patches_between(older: &Behaviour, newer: &Behaviour) -> Vec<&'static Behaviour> {
+    let mut patches = Vec::new();
+    for (before, patch) in releases().tuple_windows() {
+        let is_between = patch.release.is_in_line_of(newer.release)
+            && (older.age_order()..newer.age_order()).contains(&patch.age_order());
+        if is_between && VersionRuleAccessor::between(before, patch).next().is_some() {
+            patches.push(patch);
+        }
+    }
+    patches
 }
 
 fn first_affected(runs: &[BisectedRun]) -> Option<usize> {
@@ -267,6 +283,27 @@ struct ChangedVersion {
 }
 
 impl Bisection<'_> {
+    /// Runs a release of each family, and the starting one with its newest patch. Where two patches
+    /// of one line disagree, it also runs those between them that change a rule.
+    fn try_releases(&mut self) -> Result<(Vec<&'static Behaviour>, Vec<BisectedVersion>), Error> {
+        let own = self.options.version;
+        let mut versions: Vec<_> = own.base.lineage().map(Base::behaviour).collect();
+        versions.extend([own.plain_release(), own.newest_patch()]);
+        sort_releases(&mut versions);
+        let rows = self.try_all(&versions, own)?;
+
+        let mut patches = Vec::new();
+        for ((older, before), (newer, after)) in versions.iter().zip(&rows).tuple_windows() {
+            if (before.runs == 0) != (after.runs == 0) {
+                patches.extend(changed_patches_between(older, newer));
+            }
+        }
+        versions.extend(patches);
+        sort_releases(&mut versions);
+        let rows = self.try_all(&versions, own)?;
+        Ok((versions, rows))
+    }
+
     /// Returns the row as it stands after any confirmation.
     fn latest<'r>(&'r self, row: &'r BisectedVersion) -> &'r BisectedVersion {
         let mut tried = self.tried.iter();

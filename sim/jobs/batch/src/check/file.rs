@@ -11,6 +11,7 @@ use rebound_sim::scenario::{
     Plan, SCENARIO_EXTENSIONS, ScenarioOverride, quoted, shell_word, version_named,
 };
 use rebound_sim::valkey::{Architecture, Behaviour};
+use rebound_sim::valkey::{FORMER_PATCHES, stored_version_name};
 use rebound_trial::figures::FailoverFigures;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -29,6 +30,9 @@ const REAL_SERVERS: &str = "server";
 
 /// The last model version under which omitted fields of a scenario had their former defaults.
 const MODEL_WITH_FORMER_DEFAULTS: u32 = 21;
+
+/// The last model version that had one set of rules for each line of releases.
+const MODEL_WITHOUT_PATCHES: u32 = 24;
 
 /// The file of regression seeds, `regressions.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -57,6 +61,10 @@ pub struct RegressionEntry {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "scenario_behaviour")]
     pub scenario_version: Option<String>,
+    /// The patches for which the scenario's names of lines, such as `9.1`, stood when the seed was
+    /// kept. Only processes with a version of their own need them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    patches: Vec<String>,
     /// The client groups that run the command line's programs. `clients` stands for `-- PROGRAM`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     programs: BTreeSet<String>,
@@ -158,6 +166,7 @@ impl RegressionFile {
         schedule_files::load(path, &mut file.regressions)?;
         for entry in &mut file.regressions {
             entry.rename_removed_libraries();
+            entry.name_former_patches();
         }
         Ok(file.regressions)
     }
@@ -255,6 +264,7 @@ impl RegressionEntry {
                 .map_or(&*run.version, |_| REAL_SERVERS)
                 .to_owned(),
             scenario_version: None,
+            patches: Vec::new(),
             programs: subject.program_groups.clone(),
             scripts: subject.scripts(),
             architecture: Architecture::default(),
@@ -395,26 +405,39 @@ impl RegressionEntry {
     /// Returns a key that is equal for entries with the same plan.
     pub(super) fn plan_inputs(&self) -> impl Ord {
         let model = self.other_model_error();
-        (&self.scenario, &self.set, &self.version, model)
+        (
+            &self.scenario,
+            &self.set,
+            &self.version,
+            &self.patches,
+            model,
+        )
     }
 
-    /// Returns `plan` with the defaults under which the seed was kept.
-    pub(crate) fn with_its_defaults(&self, plan: Plan) -> Plan {
+    /// Returns `plan` with the defaults and the patches under which the seed was kept.
+    pub(crate) fn with_its_defaults(&self, mut plan: Plan) -> Plan {
         let has_them = plan
             .overrides
             .contains(&ScenarioOverride::former_defaults());
-        if self.has_model_with_former_defaults() && !has_them {
-            plan.under_former_defaults().unwrap_or(plan)
-        } else {
-            plan
+        if self.is_kept_up_to(MODEL_WITH_FORMER_DEFAULTS) && !has_them {
+            plan = plan.under_former_defaults().unwrap_or(plan);
         }
+        plan.under_patches(&self.patches).unwrap_or(plan)
     }
 
-    fn has_model_with_former_defaults(&self) -> bool {
+    fn is_kept_up_to(&self, last_model: u32) -> bool {
         let model = self
             .other_model_error()
             .and_then(|model| model.parse().ok());
-        model.is_some_and(|model: u32| model <= MODEL_WITH_FORMER_DEFAULTS)
+        model.is_some_and(|model: u32| model <= last_model)
+    }
+
+    /// Names the patches of a seed that was kept under the names of their lines.
+    fn name_former_patches(&mut self) {
+        if self.is_kept_up_to(MODEL_WITHOUT_PATCHES) && !self.has_real_servers() {
+            self.version = stored_version_name(&self.version);
+            self.patches = FORMER_PATCHES.map(str::to_owned).to_vec();
+        }
     }
 
     /// Replaces the removed names of libraries in `set` by their successors.
@@ -432,7 +455,7 @@ impl RegressionEntry {
 
         // The former defaults give a successor another meaning, so it is set again after them.
         let former = ScenarioOverride::former_defaults().to_string();
-        if self.has_model_with_former_defaults() {
+        if self.is_kept_up_to(MODEL_WITH_FORMER_DEFAULTS) {
             self.set.push(former.clone());
         }
         if self.set.contains(&former) {
@@ -590,15 +613,24 @@ impl RegressionEntry {
         let mut findings: Vec<CheckId> = run.found().filter_map(CheckId::named).collect();
         findings.sort_unstable_by_key(|check| check.name());
 
-        // Under today's model version, only `set` can say that the seed has the former defaults.
+        // Under today's model version, only `set` can say that the seed has the former defaults, or
+        // an earlier patch.
         let mut set = self.set.clone();
-        let former = ScenarioOverride::former_defaults();
-        if plan.overrides.contains(&former) && !set.contains(&former.to_string()) {
-            set.push(former.to_string());
+        for change in &plan.overrides {
+            let is_implied = *change == ScenarioOverride::former_defaults() || change.is_patch();
+            if is_implied && !set.contains(&change.to_string()) {
+                set.push(change.to_string());
+            }
+        }
+
+        let mut patches = Vec::new();
+        if !self.has_real_servers() {
+            patches.extend(plan.floating_patches().into_iter().map(str::to_owned));
         }
 
         RegressionEntry {
             set,
+            patches,
             verdict: run.verdict,
             findings,
             test: None,

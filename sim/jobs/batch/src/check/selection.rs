@@ -230,6 +230,27 @@ fn for_model(tasks: &[RegressionTask]) -> Result<Vec<RegressionTask>, String> {
     Ok(modelled)
 }
 
+/// Returns the release among the expectations that stands for `servers`: their own, or else the nearest
+/// patch of their family. An earlier patch comes first, since a later one can have a fix that they lack.
+fn nearest_named_patch(tasks: &[RegressionTask], servers: &Behaviour) -> &'static Behaviour {
+    let own = servers.plain_release();
+    let named = tasks.iter().filter(|task| {
+        let RegressionTaskKind::Expectation(index, _) = task.what else {
+            return false;
+        };
+        task.plan.document.expect[index].versions.is_some()
+    });
+    let patches = named
+        .map(|task| task.version)
+        .filter(|version| version.base == own.base && *version == version.plain_release());
+
+    let (earlier, later): (Vec<_>, Vec<_>) =
+        patches.partition(|patch| patch.release <= own.release);
+    let latest_earlier = earlier.into_iter().max_by_key(|patch| patch.release);
+    let earliest_later = later.into_iter().min_by_key(|patch| patch.release);
+    latest_earlier.or(earliest_later).unwrap_or(own)
+}
+
 fn for_servers(
     tasks: &[RegressionTask],
     servers: &'static Behaviour,
@@ -243,7 +264,7 @@ fn for_servers(
         Some((task, _)) => return Ok(vec![retarget(task)]),
         None => {}
     }
-    let nearest = servers.name_in_scenarios();
+    let nearest = nearest_named_patch(tasks, servers).name;
     let applies = |task: &&RegressionTask| {
         let RegressionTaskKind::Expectation(index, _) = task.what else {
             return false;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use derive_more::Display;
 use rebound_sim::scenario::{shell_path, shell_word};
+use rebound_sim::valkey::with_patch;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -61,9 +62,23 @@ fn warning(
         return None;
     }
 
+    // A scenario that names only a line, or no version, has not changed if a release has appeared.
+    let follows_releases = plan
+        .document
+        .version_name()
+        .is_none_or(|written| kept.name == with_patch(written, kept.plain_release().name));
+    if follows_releases
+        && kept.remedies == plan.version.remedies
+        && entry.scenario_version.is_none()
+    {
+        return None;
+    }
+
     // The difference is deliberate if it was there when the seed was kept, or if the scenario has
     // an expectation about that version.
-    let was_chosen = entry.scenario_version.as_deref() == Some(plan.version.name);
+    let was_chosen = entry.scenario_version.as_deref().is_some_and(|chosen| {
+        chosen == plan.version.name || Some(chosen) == plan.document.version_name()
+    });
     let mut expected = plan
         .expect
         .iter()

@@ -98,7 +98,7 @@ impl FaultTargetContext<'_> {
             }
             Feature::SentinelFailover => {
                 let release = self.plan.sentinel_release(self.plan.version);
-                let can_coordinate = release.is_some_and(|release| release.coordinates());
+                let can_coordinate = release.is_some_and(|release| release.coordinates);
                 let how = if can_coordinate && draw.once_in(2) {
                     "coordinated"
                 } else {

@@ -188,14 +188,14 @@ fn may_be_lower(own: &str, other: &str) -> bool {
 }
 
 /// Returns the sorted flags of `notify-keyspace-events`, if they publish anything
-/// (`keyspaceEventsStringToFlags` and `notifyKeyspaceEvent`, 8.0.1, notify.c).
+/// (`keyspaceEventsStringToFlags` and `notifyKeyspaceEvent`, 9.2.2, notify.c).
 fn published_events(flags: &str) -> String {
     let has_channel = flags.contains(['K', 'E']);
     let has_class = flags.contains(|flag| !matches!(flag, 'K' | 'E'));
     if !has_channel || !has_class {
         return String::new();
     }
-    let expanded = flags.replace('A', "g$lshzxetd");
+    let expanded = flags.replace('A', "g$lshzxetdp");
     expanded.chars().sorted().dedup().collect()
 }
 
@@ -207,10 +207,20 @@ fn client_limits(lines: &str) -> String {
         limits.rfind(|limit| limit[0].eq_ignore_ascii_case(class))
     };
 
-    // A class is followed by its hard limit, its soft limit and the time of the latter.
-    let limits = ["normal", "pubsub"].into_iter().filter_map(of_class);
-    let sizes = limits.flat_map(|limit| &limit[1..3]);
-    sizes.map(|size| parse_bytes(size).unwrap_or(0)).join(" ")
+    let mut numbers = Vec::new();
+    for limit in ["normal", "pubsub"].into_iter().filter_map(of_class) {
+        // A class is followed by its hard limit, its soft limit and the seconds for which a client
+        // may exceed the latter.
+        let [hard, soft, seconds] = [1, 2, 3].map(|index| parse_bytes(limit[index]).unwrap_or(0));
+        // Zero seconds are the strictest limit, but among the numbers zero means none.
+        let time = if soft == 0 {
+            0
+        } else {
+            seconds.saturating_add(1)
+        };
+        numbers.extend([hard, soft, time]);
+    }
+    numbers.iter().join(" ")
 }
 
 /// Formats it as the end of the sentence "A server is unfit if its value is".

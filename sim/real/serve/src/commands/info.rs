@@ -11,23 +11,8 @@ pub(super) type InfoSection = (&'static str, Vec<String>);
 
 impl CommandCall<'_> {
     /// Returns the version number of a release with the server's behaviour.
-    pub(super) fn version(&self) -> &'static str {
-        match self.server.version.base {
-            Base::V6_2 => "6.2.14",
-            Base::V7_0 => "7.0.15",
-            Base::V8_0_0Rc1 => "7.9.240",
-            Base::V8_1 => "8.1.8",
-            Base::V9_0 => "9.0.5",
-            Base::V9_1 => "9.1.2",
-            Base::V9_2 => "9.2.0",
-            Base::Redis7_4 => "7.4.7",
-            Base::Redis8_0 => "8.0.0",
-            Base::Redis8_6 => "8.6.2",
-            Base::Redis8_8 => "8.8.0",
-            base @ (Base::V6_2_7 | Base::V7_2_7 | Base::V8_0_1 | Base::V8_0_9 | Base::V8_1_1) => {
-                base.name()
-            }
-        }
+    pub(super) fn version(&self) -> String {
+        self.server.version.release.number()
     }
 
     pub(super) fn server_mode(&self) -> &'static str {
@@ -41,7 +26,7 @@ impl CommandCall<'_> {
     pub(super) fn server_section(&self, run_id: &str, port: u16) -> InfoSection {
         let base = self.server.version.base;
         let version = self.version();
-        let mut lines = if base < Base::V7_2_7 || base.is_redis_after_fork() {
+        let mut lines = if !self.server.version.release.is_valkey() {
             vec![format!("redis_version:{version}")]
         } else {
             vec![

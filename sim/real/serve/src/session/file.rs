@@ -5,6 +5,7 @@ use std::sync::Arc;
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::{self, ScenarioError, quoted, version_named};
 use rebound_sim::valkey::Architecture;
+use rebound_sim::valkey::stored_version_name;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -82,7 +83,7 @@ impl ClientRecordingFile {
         if let Some(mismatch) = origin.and_then(Architecture::mismatch) {
             return Err(format!("{mismatch}: record the session again here"));
         }
-        let version = version_named(&self.version)?;
+        let version = version_named(&stored_version_name(&self.version))?;
         let mut config = SessionConfig::new(Arc::new(plan), version, seed, self.group.as_deref())?;
 
         let found = self.ports.len();

@@ -11,7 +11,7 @@ use rebound_sim::scenario::{
 };
 use rebound_sim::sentinel::{FailoverMode, SentinelCommand};
 use rebound_sim::valkey::{
-    Behaviour, ClusterFailover, Command, CommandKind, Config, DisklessLoad, Persistence,
+    Base, Behaviour, ClusterFailover, Command, CommandKind, Config, DisklessLoad, Persistence,
 };
 
 /// A save or a load that takes this long can overlap a fault or a timeout.
@@ -19,6 +19,8 @@ const SLOW: Duration = Duration::secs(1);
 
 /// A difference from real servers, with the test of whether a scenario can meet it.
 type ModelLimit = (&'static str, fn(&Plan) -> bool);
+
+type VersionTest = fn(&Behaviour) -> bool;
 
 const LIMITS: &[ModelLimit] = &[
     (
@@ -147,12 +149,12 @@ const LIMITS: &[ModelLimit] = &[
     ),
 ];
 
-/// The differences from certain versions, each after the prefixes of those versions' names.
-const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
+/// The differences from certain versions, each after the test for those versions.
+const VERSION_LIMITS: &[(VersionTest, ModelLimit)] = &[
     (
-        &["9.0", "9.1"],
+        |version| version.release.has_defect("split-pipeline-paused"),
         (
-            "it lacks the hang of a pipeline that is split during a write pause (before 9.1.2)",
+            "it lacks the hang of a pipeline that is split during a write pause",
             |plan| {
                 pauses_writes(plan)
                     && any_workload(plan, |load| load.pipeline > 1 || load.mix.multi > 0)
@@ -160,14 +162,14 @@ const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
         ),
     ),
     (
-        &["redis-8.0"],
+        |version| version.base == Base::Redis8_0,
         (
             "its blocking commands keep their timeout after a write pause (unlike Redis 8.0.2)",
             |plan| pauses_writes(plan) && any_workload(plan, |load| load.mix.blpop > 0),
         ),
     ),
     (
-        &["9."],
+        |version| version.base >= Base::V9_0,
         (
             "its REPLICAOF never blocks on a download from a silent primary",
             |plan| {
@@ -184,7 +186,7 @@ const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
         ),
     ),
     (
-        &["6.", "7.", "8.", "redis-"],
+        |version| version.base < Base::V9_0,
         (
             "its older replicas can still restart after they reject a newer snapshot",
             |plan| {
@@ -195,7 +197,7 @@ const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
         ),
     ),
     (
-        &["6.2"],
+        |version| version.base <= Base::V6_2,
         (
             "its scripts obey min-replicas-to-write even before Redis 6.2.7",
             |plan| {
@@ -205,7 +207,7 @@ const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
         ),
     ),
     (
-        &["6.2"],
+        |version| version.base <= Base::V6_2,
         (
             "it ignores hostname, with which Redis 6.2 does not start",
             |plan| {
@@ -219,20 +221,18 @@ const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
 /// Returns the differences that runs of `plan` under `versions` can meet.
 fn met_limits(plan: &Plan, behaviours: &[&'static Behaviour]) -> Vec<&'static str> {
     let of_nodes = plan.nodes.iter().filter_map(|node| node.version);
-    let at_start = behaviours
+    let upgrades = plan
+        .restart_changes()
+        .filter_map(|(_, changes)| Some(changes.version.as_ref()?.version));
+    let versions: Vec<&Behaviour> = behaviours
         .iter()
         .copied()
         .chain(of_nodes)
-        .map(|behaviour| behaviour.base.name());
-    let upgrades = plan
-        .restart_changes()
-        .filter_map(|(_, changes)| changes.version.as_ref());
-    let mut versions: Vec<&str> = at_start.collect();
-    versions.extend(upgrades.map(|version| &*version.name));
-    let is_used = |prefix: &&str| versions.iter().any(|version| version.starts_with(prefix));
+        .chain(upgrades)
+        .collect();
     let of_versions = VERSION_LIMITS
         .iter()
-        .filter(|(prefixes, _)| prefixes.iter().any(is_used));
+        .filter(|(applies, _)| versions.iter().copied().any(applies));
     let limits = LIMITS.iter().chain(of_versions.map(|(_, limit)| limit));
     limits
         .filter(|(_, applies)| applies(plan))

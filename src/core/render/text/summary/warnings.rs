@@ -6,7 +6,7 @@ use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::client::{ClientLibraryPreset, preset};
 use rebound_sim::results::{CheckId, ClientGroupReport, RunReport, WriteCounts};
-use rebound_sim::scenario::{Action, ClientGroup, Plan, floating_version_notice};
+use rebound_sim::scenario::{Action, ClientGroup, Plan};
 use rebound_sim::scenario::{ScenarioOverride, default_preset};
 use rebound_sim::valkey::{Behaviour, Command, RuleMoment, is_newer_than_model, nearest_version};
 use rebound_stored::migrations::library_names::{former_meaning, library_of};
@@ -212,11 +212,11 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
             }));
             continue;
         }
-        warnings.extend(floating_version_notice(version));
 
         let canonical = rebound_sim::valkey::canonical_version(version);
         let version = canonical.as_deref().unwrap_or(version);
-        let Some(simulated) = Behaviour::named(version).map(|behaviour| behaviour.base.name())
+        let Some(simulated) =
+            Behaviour::named(version).map(|behaviour| behaviour.plain_release().name)
         else {
             continue;
         };

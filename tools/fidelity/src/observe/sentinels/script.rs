@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use rebound_engine::Time;
 use rebound_sim::scenario::{MONITORED, quoted};
-use rebound_sim::sentinel::{Release, SentinelEvent};
+use rebound_sim::sentinel::SentinelEvent;
+use rebound_sim::valkey::Behaviour;
 use serde_json::{Value, json};
 
 use super::history::LIBRARIES;
@@ -429,5 +430,6 @@ impl RecordedSentinelScenario {
 
 /// Returns the model's Sentinel release for a server version.
 fn release(label: &str) -> &'static str {
-    Release::of_server(label).name()
+    let server = Behaviour::of_server(label).unwrap_or_else(Behaviour::newest);
+    server.name
 }

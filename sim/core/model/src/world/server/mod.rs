@@ -220,7 +220,7 @@ impl Process for ServerHandle {
             real::Input::ChangeVersion(index) => {
                 let version = run.restart_version(index).version;
                 run.modelled_server(id).version = version;
-                let to = version.base;
+                let to = version.release;
                 run.trace_process(id, ProcessEvent::ChangesVersion { to }, sched);
             }
             _ => {}

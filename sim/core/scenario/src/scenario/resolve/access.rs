@@ -10,11 +10,12 @@ use crate::scenario::{
 };
 
 /// The access settings, with their arguments.
-const USAGE: [(&str, &str); 10] = [
+const USAGE: [(&str, &str); 11] = [
     ("requirepass", "PASSWORD"),
     ("primaryauth", "PASSWORD"),
     ("primaryuser", "USER"),
     ("user", "USER RULE…"),
+    ("role", "ROLE RULE…"),
     ("rename-command", "COMMAND NEW-NAME"),
     ("sentinel auth-pass", "SERVICE PASSWORD"),
     ("sentinel auth-user", "SERVICE USER"),
@@ -65,7 +66,7 @@ pub(super) fn check_line(
     };
 
     let words = split_config_line(value).ok_or("unbalanced quotes: close each quote")?;
-    let has_right_length = if name == "user" {
+    let has_right_length = if matches!(name, "user" | "role") {
         !words.is_empty()
     } else {
         words.len() == usage.split(' ').count()

@@ -40,8 +40,9 @@ pub use self::real::refusal as server_config_refusal;
 
 use self::names::ScenarioNameTable;
 use self::timeline::ActionResolveContext;
+use rebound_server::valkey::Behaviour;
+
 use super::check_config::ChecksConfig;
-use super::defaults::DEFAULT_VERSION;
 use super::dns::DnsPlan;
 use super::error::FieldError;
 use super::format::{RunBudgetSection, RunPhasesSection, ScenarioFile};
@@ -51,7 +52,6 @@ use super::managed_service;
 use super::plan::{ExecutionOptions, Plan, RandomFaultsPlan};
 use super::programs::requests::RequestNames;
 use super::stated_rule;
-use super::string_or_object::VersionName;
 use rebound_engine::{Duration, ReplayFallback, RunLimits, Time};
 use serde_json::Value;
 use std::sync::Arc;
@@ -124,8 +124,10 @@ fn plan_with_phases(
 ) -> Result<Plan> {
     check::format(scenario)?;
     check::scenario_name(&scenario.name)?;
-    let default = VersionName(DEFAULT_VERSION.into());
-    let version = names::version("version", scenario.version.as_ref().unwrap_or(&default))?;
+    let version = match &scenario.version {
+        Some(name) => names::version("version", name)?,
+        None => Behaviour::newest(),
+    };
     let limits = resolve_limits(phases)?;
 
     // The processes, their addresses and the network between them.

@@ -12,7 +12,7 @@ use crate::scenario::string_or_object::{ConfigOverrides, VersionName};
 use rebound_engine::Duration;
 use rebound_server::text::no_such;
 use rebound_server::valkey::{
-    AddressBook, Behaviour, Config, NodeId, Parameter, Persistence, RedirectLoopGuard, Remedy,
+    AddressBook, Behaviour, Config, NodeId, Parameter, Persistence, RedirectLoopGuard,
 };
 
 /// The port of every DNS name.
@@ -275,15 +275,9 @@ fn resolve_config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) 
     Ok(config)
 }
 
-/// Resolves one node's version, which cannot include a remedy for clients or Sentinels.
+/// Resolves one node's version, which cannot include a remedy for clients.
 pub(super) fn node_version(path: String, name: &VersionName) -> Result<&'static Behaviour> {
     let version = names::version(&path, name)?;
-    if version.remedies.has(Remedy::ExpireDownReports) {
-        bail!(
-            path,
-            "\"expire-down-reports\" is a Sentinel rule: expected it in the scenario's version"
-        );
-    }
     match version.client_guard {
         RedirectLoopGuard::AsLibrary => Ok(version),
         RedirectLoopGuard::Everywhere => Err(FieldError::new(

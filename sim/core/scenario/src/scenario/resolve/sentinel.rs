@@ -270,12 +270,12 @@ fn parse_monitor_arguments(
 /// Requires that a release which the scenario names has `SENTINEL FAILOVER … COORDINATED`. Otherwise
 /// the run decides, and Sentinels that are too old reject the command.
 pub(super) fn check_coordinated(path: &str, sentinels: &SentinelPlan) -> Result<()> {
-    if sentinels.has_servers_version || sentinels.config.release.coordinates() {
+    if sentinels.has_servers_version || sentinels.config.release.coordinates {
         return Ok(());
     }
     Err(FieldError::new(
         path,
-        "\"coordinated\" is new in 9.0, but sentinel.version is \"8.0\": expected \"classic\", or \"9.0\" there",
+        "\"coordinated\" is new in 9.0, but sentinel.version is older: expected \"classic\", or \"9.0\" there",
     ))
 }
 

@@ -6,12 +6,13 @@ pub const SECRET_NAME_ENDINGS: [&str; 7] = [
 ];
 
 /// The settings of servers and Sentinels whose value is a password.
-const PASSWORD_SETTINGS: [&str; 7] = [
+const PASSWORD_SETTINGS: [&str; 8] = [
     "auth-pass",
     "masterauth",
     "primaryauth",
     "requirepass",
     "sentinel-pass",
+    "tls-alt-key-file-pass",
     "tls-client-key-file-pass",
     "tls-key-file-pass",
 ];

@@ -196,13 +196,18 @@ impl Server {
     /// 2292). Valkey skips this if any replica is older than 9.0. Here it is sent, and such a
     /// replica ignores it.
     fn hand_over_on_shutdown(&mut self, turn: &EventLoopTurn<'_>) {
-        if self.cluster.is_none() || self.primary.is_some() {
+        let Some(cluster) = self.cluster.as_ref().filter(|_| self.primary.is_none()) else {
             return;
-        }
-        let fit = |replica: &&Replica| replica.is_online() && replica.acked_offset == self.offset;
-        let best = self.replicas.iter().rev().find(fit);
-        let address = best.and_then(|replica| replica.address);
-        if let Some(node) = address.and_then(|address| turn.addresses.node(address)) {
+        };
+
+        let caught_up =
+            |replica: &&Replica| replica.is_online() && replica.acked_offset == self.offset;
+        let is_eligible = |node: &NodeId| {
+            !turn.version.cluster.shutdown_respects_no_failover || cluster.may_fail_over_to(*node)
+        };
+        let replicas = self.replicas.iter().rev().filter(caught_up);
+        let mut nodes = replicas.filter_map(|replica| turn.addresses.node(replica.address?));
+        if let Some(node) = nodes.find(is_eligible) {
             self.propagate(ReplOp::TakeOver(node));
         }
     }

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::text::{quoted, shell_word};
-use crate::valkey::{Architecture, Base, Behaviour, nearest_version, version_named};
+use crate::valkey::{Architecture, Behaviour, nearest_version, stored_version_name, version_named};
 
 /// A server binary.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -41,6 +41,18 @@ impl ServerBuild {
             .map(|part| part.parse().unwrap_or(0));
         let stated = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
         self.dated_as.unwrap_or(stated)
+    }
+
+    /// Returns the modelled release whose rules are nearest to its own. A development build counts
+    /// as the newest release that has its features.
+    pub fn nearest_model(&self) -> &'static Behaviour {
+        let number = match self.dated_as {
+            Some((major, minor)) => format!("{major}.{minor}"),
+            None => self.version.clone(),
+        };
+        let name = format!("{}-{number}", self.product);
+        let nearest = nearest_version(&name).and_then(Behaviour::named);
+        nearest.unwrap_or_else(Behaviour::newest)
     }
 
     /// Returns the first eight digits of the hash.
@@ -128,25 +140,16 @@ impl OpaqueServerBinaries for UnavailableBinaries {
     }
 }
 
-fn nearest_model(build: &ServerBuild) -> Option<&'static Behaviour> {
-    let name = if build.product == "redis" {
-        format!("redis-{}", build.version)
-    } else {
-        build.version.clone()
-    };
-    Behaviour::of_server(&name).or_else(|| Behaviour::named(nearest_version(&name)?))
-}
-
 impl Behaviour {
     /// Returns a version under which all nodes and Sentinels are real processes. It lives as long
     /// as the program.
     ///
     /// Its name has the version and the hash of each binary, such as `valkey-9.1.0@5f3a09c1`, so
-    /// every report and checkpoint identifies them. Its [`base`](Behaviour::base) is the modelled
-    /// version nearest to the default binary.
+    /// every report and checkpoint identifies them. Its rules are those of the modelled
+    /// release nearest to the default binary.
     pub fn of_real_servers(binaries: impl OpaqueServerBinaries) -> &'static Behaviour {
         let builds = binaries.builds();
-        let nearest = builds.first().and_then(nearest_model);
+        let nearest = builds.first().map(ServerBuild::nearest_model);
         let labels: Vec<String> = builds
             .iter()
             .map(ServerBuild::label)
@@ -168,7 +171,7 @@ impl Behaviour {
                 UnavailableBinaries(name.to_owned()),
             ));
         }
-        version_named(name)
+        version_named(&stored_version_name(name))
     }
 
     fn register(
@@ -181,7 +184,7 @@ impl Behaviour {
             aliases: &[],
             summary: "Real server binaries, run in virtual time.",
             source: "The binaries given with --server.",
-            ..nearest.map_or(Base::V9_1, |model| model.base).behaviour()
+            ..*nearest.unwrap_or(Behaviour::newest())
         }));
         lock_registry().push((version, Box::leak(Box::new(binaries))));
         version
@@ -206,7 +209,8 @@ impl Behaviour {
     /// Returns the name under which a scenario file can refer to this version. A scenario never
     /// names a program, so for real servers this is the nearest modelled version.
     pub fn name_in_scenarios(&self) -> &'static str {
-        self.binaries().map_or(self.name, |_| self.base.name())
+        self.binaries()
+            .map_or(self.name, |_| self.plain_release().name)
     }
 
     /// Returns the shell-quoted command-line options that select this version.

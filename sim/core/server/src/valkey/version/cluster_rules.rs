@@ -1,10 +1,6 @@
 //! Version differences in cluster mode, as data.
 //!
 //! Most of them are in `cluster_legacy.c`. Each field names its pull request or its source.
-//!
-//! Some releases differ from their modelled version. Valkey 8.0.3 and 8.0.4 drop the stale packets
-//! of a demoted primary, and 8.1.0 does not. 9.1.0 crashes with a node timeout below 30 ms, but the
-//! model follows 9.1.2. Redis 7.2 counts the failure reports of primaries without slots.
 
 /// The delay between the failure of a primary and its replica's request for votes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -68,29 +64,6 @@ pub enum GossipSelectionRule {
     InARow,
 }
 
-/// The test by which a replica abandons its election after refusals
-/// (`clusterProcessFailoverAuthNack`, 9.2).
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum LostElectionRule {
-    /// The voters, minus those that have failed, minus those that have refused, are not a majority.
-    /// A voter that refuses and then fails is subtracted twice, and one that votes and then fails
-    /// is subtracted once (issue 4626).
-    ByNumbers,
-    /// The votes received plus the voters that can still vote are not a majority
-    /// ([`Remedy::AnswersByVoter`](super::Remedy::AnswersByVoter)).
-    ByVoter,
-}
-
-/// The vote refusals that count against an election.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum VoteRefusalCountRule {
-    /// All of them (9.2).
-    All,
-    /// Only those whose reason no longer applies in the next epoch
-    /// ([`Remedy::CurableRefusals`](super::Remedy::CurableRefusals)).
-    Curable,
-}
-
 /// The rules of cluster mode in which versions differ.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct ClusterRules {
@@ -107,6 +80,10 @@ pub struct ClusterRules {
     /// A replica keeps its primary-failed flag after it changes primary, and after its primary
     /// recovers, so a later election appears to be agreed (until PR 4533).
     pub stale_fail_flag: bool,
+    /// The best-ranked replica also forces the votes for a failure that is older than twice the node
+    /// timeout, which the voters may have cleared (`clusterRequestFailoverAuth`, 9.1.4,
+    /// cluster_legacy.c).
+    pub forces_retried_votes: bool,
     /// A replica resets its election when another node has the same or a later epoch (PR 1339).
     pub reset_by_foreign_epoch: bool,
     /// A primary votes for the replicas of a given primary at most once in twice the node timeout
@@ -116,14 +93,10 @@ pub struct ClusterRules {
     /// (PR 2178).
     pub refusal_with_update: bool,
     /// Voters send their refusals, and a replica restarts at once an election that it can no longer
-    /// win (`FAILOVER_AUTH_NACK`, PR 3833 and PR 4654).
+    /// win (`clusterProcessFailoverAuthNack`, 9.2.2, cluster_legacy.c).
     pub refusal_is_told: bool,
-    /// The test for abandoning an election.
-    pub lost_election: LostElectionRule,
-    /// The refusals that count against an election.
-    pub counted_refusals: VoteRefusalCountRule,
     /// A vote that arrives between two elections counts for the second, although it was cast in the
-    /// epoch of the first (every version).
+    /// epoch of the first (until `clusterProcessFailoverAuthAck`, 9.2.2, cluster_legacy.c).
     pub late_votes: bool,
     /// A restarted primary votes before it considers the cluster healthy (until PR 1032).
     pub restarted_votes: bool,
@@ -193,7 +166,7 @@ pub struct ClusterRules {
     pub no_failover_if_empty: bool,
     /// Published messages cross the bus without the sender's epochs and offset (PR 654).
     pub light_publish_header: bool,
-    /// A node uses the light header on a link only after a PONG (PR 2817, in 8.1.5 and 9.0.1).
+    /// A node uses the light header on a link only after a PONG (PR 2817).
     /// Before, a published message could be the first on a link, which the receiver then closed.
     pub light_header_awaits_pong: bool,
     /// A node that joins another shard unsubscribes the clients of its old shard's channels (redis
@@ -226,7 +199,7 @@ pub struct ClusterRules {
     /// 8.0, it is a node that claims exactly those slots (`clusterUpdateSlotsConfigWith`, 7.2.7,
     /// cluster.c:2470).
     pub successor_by_shard: bool,
-    /// A primary that loses its last slots and remains a primary keeps their keys (8.0 only;
+    /// A primary that loses its last slots and remains a primary keeps their keys (until PR 1285;
     /// compare `clusterUpdateSlotsConfigWith`, 8.1.1, cluster_legacy.c:2787).
     pub keeps_keys_of_last_slots: bool,
     /// A restarted primary deletes the keys of other nodes' slots (`verifyClusterConfigWithData`,
@@ -247,6 +220,12 @@ pub struct ClusterRules {
     /// `SHUTDOWN` accepts `FAILOVER` and `SAFE`, and a replica obeys the takeover request of a
     /// primary that shuts down (PR 1091, PR 2292).
     pub shutdown_failover: bool,
+    /// A primary that shuts down does not choose a replica with `cluster-replica-no-failover`
+    /// (`clusterAutoFailoverOnShutdown`, 9.1.4, cluster_legacy.c).
+    pub shutdown_respects_no_failover: bool,
+    /// A node ignores a replica's new primary if it knows that primary as a replica of the sender
+    /// (`clusterReplicaChainReaches`, 9.1.5, cluster_legacy.c).
+    pub ignores_replica_cycles: bool,
     /// A MEET from a peer that has been known for longer than the handshake timeout closes the
     /// outbound link to it (`clusterProcessPacket`, 8.1.1, cluster_legacy.c:3393).
     pub meet_reopens_link: bool,
@@ -260,68 +239,8 @@ pub struct ClusterRules {
 }
 
 impl ClusterRules {
-    /// Redis 6.2.
-    pub(crate) const V6_2: ClusterRules = ClusterRules {
-        replicas_keep_epochs: true,
-        ..ClusterRules::V7_0
-    };
-
-    /// Redis 7.0.
-    pub(crate) const V7_0: ClusterRules = ClusterRules {
-        forgotten_by_all: false,
-        empty_primaries_report: true,
-        sole_primary_marks_fail: false,
-        saves_new_shard: false,
-        ..ClusterRules::V7_2
-    };
-
-    /// 7.2.
-    pub(crate) const V7_2: ClusterRules = ClusterRules {
-        slots_outlive_role: false,
-        ranks_by_id: false,
-        new_primary_resets_election: false,
-        light_publish_header: false,
-        light_header_awaits_pong: false,
-        unsubscribes_on_leaving_shard: false,
-        empty_shards_fail_over: false,
-        replicates_setslot: false,
-        setslot_refuses_myself: false,
-        sub_replica_waits_for_claim: true,
-        successor_by_shard: false,
-        keeps_keys_of_last_slots: false,
-        deletes_foreign_keys_at_startup: false,
-        broadcasts_replicate: false,
-        promotion_is_claim: false,
-        updates_stale_replicas: true,
-        ..ClusterRules::V8_0_RC1
-    };
-
-    /// Redis 7.4 to 8.4 (`clusterProcessPacket`, Redis 7.4.1, cluster_legacy.c:2973).
-    pub(crate) const REDIS_7_4: ClusterRules = ClusterRules {
-        slots_outlive_role: true,
-        slots_by_old_primary: true,
-        unsubscribes_on_leaving_shard: true,
-        empty_primaries_report: true,
-        ..ClusterRules::V7_2
-    };
-
-    /// Redis 8.6 and later (measured with 8.6.2 and 8.8.0).
-    pub(crate) const REDIS_8_6: ClusterRules = ClusterRules {
-        news: RoleBroadcastTiming::AtOnce,
-        deletes_foreign_keys_at_startup: true,
-        broadcasts_replicate: true,
-        ..ClusterRules::REDIS_7_4
-    };
-
-    /// 8.0.0-rc1.
-    pub(crate) const V8_0_RC1: ClusterRules = ClusterRules {
-        keeps_old_place: true,
-        replicate_always_reconnects: true,
-        ..ClusterRules::V8_0_1
-    };
-
-    /// 8.0.1 to 8.0.4, although 8.0.3 and 8.0.4 already drop stale packets.
-    pub(crate) const V8_0_1: ClusterRules = ClusterRules {
+    /// Redis 6.2.0.
+    pub(super) const OLDEST: ClusterRules = ClusterRules {
         election_delay: ElectionDelayRule::HalfASecond,
         failed_primary_rank: false,
         planned_at_fail: false,
@@ -331,8 +250,6 @@ impl ClusterRules {
         votes_are_rationed: true,
         refusal_with_update: false,
         refusal_is_told: false,
-        lost_election: LostElectionRule::ByNumbers,
-        counted_refusals: VoteRefusalCountRule::All,
         late_votes: true,
         restarted_votes: true,
         manual_resets_election: false,
@@ -345,117 +262,45 @@ impl ClusterRules {
         gossip_choice: GossipSelectionRule::OneByOne,
         gossip_about_lost: true,
         news: RoleBroadcastTiming::WithNextPing,
-        slots_outlive_role: true,
-        keeps_old_place: false,
+        slots_outlive_role: false,
+        keeps_old_place: true,
         slots_by_old_primary: false,
         stale_packets: StalePacketRule::Believed,
         keyless_redirect: false,
         script_slots_first: false,
-        replicas_keep_epochs: false,
-        forgotten_by_all: true,
+        replicas_keep_epochs: true,
+        forgotten_by_all: false,
         greets_again: false,
         atomic_slot_migration: false,
         slots_told_at_once: false,
         failover_after_slots: false,
         stands_when_synced: false,
-        ranks_by_id: true,
-        new_primary_resets_election: true,
+        ranks_by_id: false,
+        new_primary_resets_election: false,
         no_failover_if_empty: false,
-        light_publish_header: true,
+        light_publish_header: false,
         light_header_awaits_pong: false,
-        unsubscribes_on_leaving_shard: true,
-        empty_shards_fail_over: true,
-        empty_primaries_report: false,
-        sole_primary_marks_fail: true,
-        replicates_setslot: true,
+        unsubscribes_on_leaving_shard: false,
+        empty_shards_fail_over: false,
+        empty_primaries_report: true,
+        sole_primary_marks_fail: false,
+        replicates_setslot: false,
         setslot_refuses_myself: false,
-        saves_new_shard: true,
-        sub_replica_waits_for_claim: false,
-        successor_by_shard: true,
-        keeps_keys_of_last_slots: true,
-        deletes_foreign_keys_at_startup: true,
-        replicate_always_reconnects: false,
-        broadcasts_replicate: true,
+        saves_new_shard: false,
+        sub_replica_waits_for_claim: true,
+        successor_by_shard: false,
+        keeps_keys_of_last_slots: false,
+        deletes_foreign_keys_at_startup: false,
+        replicate_always_reconnects: true,
+        broadcasts_replicate: false,
         broadcasts_replica_migration: false,
         checks_multi_meet: false,
         shutdown_failover: false,
         meet_reopens_link: false,
-        promotion_is_claim: true,
-        updates_stale_replicas: false,
-    };
-
-    /// 8.0.5 and later.
-    pub(crate) const V8_0_9: ClusterRules = ClusterRules {
-        reset_by_foreign_epoch: true,
-        refusal_with_update: true,
-        manual_resets_election: true,
-        stale_packets: StalePacketRule::DroppedByPrimary,
-        ..ClusterRules::V8_0_1
-    };
-
-    /// 8.1.0 and 8.1.1, although 8.1.0 still accepts stale packets.
-    pub(crate) const V8_1_1: ClusterRules = ClusterRules {
-        greets_again: true,
-        failed_primary_rank: true,
-        votes_are_rationed: false,
-        refusal_with_update: false,
-        manual_in_one_turn: true,
-        manual_timeout_option: true,
-        fail_checked_at_pfail: true,
-        failure_reports: FailureReportCountRule::OfVoters,
-        news: RoleBroadcastTiming::AtOnce,
-        keeps_keys_of_last_slots: false,
-        meet_reopens_link: true,
-        ..ClusterRules::V8_0_9
-    };
-
-    /// 8.1.2 and later, although the light header awaits a PONG only from 8.1.5 on.
-    pub(crate) const V8_1: ClusterRules = ClusterRules {
-        light_header_awaits_pong: true,
-        refusal_with_update: true,
-        ..ClusterRules::V8_1_1
-    };
-
-    /// 9.0.
-    pub(crate) const V9_0: ClusterRules = ClusterRules {
-        election_delay: ElectionDelayRule::ByNodeTimeout {
-            survives_zero: false,
-        },
-        planned_at_fail: true,
-        failure_reports: FailureReportCountRule::BySecond,
-        dials_are_rationed: true,
-        gossip_about_lost: false,
-        news: RoleBroadcastTiming::AlsoOfSubReplicas,
-        slots_by_old_primary: true,
-        atomic_slot_migration: true,
-        broadcasts_replica_migration: true,
-        checks_multi_meet: true,
-        shutdown_failover: true,
-        ..ClusterRules::V8_1
-    };
-
-    /// 9.1.
-    pub(crate) const V9_1: ClusterRules = ClusterRules {
-        election_delay: ElectionDelayRule::ByNodeTimeout {
-            survives_zero: true,
-        },
-        best_replica_at_once: true,
-        stale_fail_flag: true,
-        restarted_votes: false,
-        gossip_choice: GossipSelectionRule::InARow,
-        stale_packets: StalePacketRule::DroppedByEither,
-        script_slots_first: true,
-        setslot_refuses_myself: true,
-        ..ClusterRules::V9_0
-    };
-
-    /// 9.2, modelled in part from its source.
-    pub(crate) const V9_2: ClusterRules = ClusterRules {
-        stale_fail_flag: false,
-        refusal_is_told: true,
-        renewed_despite_data: true,
-        keyless_redirect: true,
-        no_failover_if_empty: true,
-        ..ClusterRules::V9_1
+        promotion_is_claim: false,
+        updates_stale_replicas: true,
+        forces_retried_votes: false,
+        shutdown_respects_no_failover: false,
+        ignores_replica_cycles: false,
     };
 }

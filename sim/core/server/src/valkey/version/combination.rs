@@ -4,12 +4,17 @@
 
 use std::sync::Mutex;
 
+use itertools::Itertools;
+
 use super::base::Base;
-use super::behaviour::{Behaviour, VERSIONS};
+use super::behaviour::Behaviour;
 use super::defect::InjectedDefect;
+use super::release::REDIS_PREFIX;
 use super::remedy::{FailoverRemedySet, Remedy, RemedyTargetRule};
 use super::rule::{WITH, mixed_version};
 use super::spelling::{canonical_version, is_newer_than_model, nearest_version};
+use super::stored_names::shipped_remedy;
+use super::table::{releases, version_called, versions};
 use crate::text::{hint, no_such, quoted};
 
 /// An error in the name of a version.
@@ -32,8 +37,6 @@ pub enum VersionNameError {
     ContradictsBase(Remedy, Remedy, Base),
     /// The remedy changes redirects, which the version does not have.
     NeedsCapa(Remedy, Base),
-    /// The remedy needs vote refusals, which the version does not send.
-    NeedsRefusals(Remedy, Base),
     /// The remedy needs `CLUSTER MIGRATESLOTS`, which the version does not have.
     NeedsMigrations(Remedy, Base),
 }
@@ -41,9 +44,6 @@ pub enum VersionNameError {
 /// Returns the remedy that `base` already includes for `axis`, the rule that a remedy changes.
 const fn built_in(base: Base, axis: RemedyTargetRule) -> Option<Remedy> {
     match (base, axis) {
-        (_, RemedyTargetRule::DownReports) if !base.behaviour().stale_down_reports => {
-            Some(Remedy::ExpireDownReports)
-        }
         // These versions have no `CLIENT CAPA redirect` or, like 8.0.0-rc1, predate its fixes.
         _ if !base.is_stable_valkey_after_fork() => None,
         // `Merged` is the fix for issue 821 that Valkey merged into 8.0.0-rc2 (PR 871).
@@ -67,9 +67,6 @@ fn add_remedy(
     if remedy.needs_capa() && !base.behaviour().capa {
         return Err(VersionNameError::NeedsCapa(remedy, base));
     }
-    if remedy.needs_refusals() && !base.behaviour().cluster.refusal_is_told {
-        return Err(VersionNameError::NeedsRefusals(remedy, base));
-    }
     if remedy.needs_migrations() && !base.behaviour().cluster.atomic_slot_migration {
         return Err(VersionNameError::NeedsMigrations(remedy, base));
     }
@@ -84,58 +81,77 @@ fn add_remedy(
     }
 }
 
-/// The interned combinations that are not in [`VERSIONS`].
+/// The interned combinations that the table lacks.
 static COMBINATIONS: Mutex<Vec<&'static Behaviour>> = Mutex::new(Vec::new());
 
-/// Returns the unique version for a valid combination.
-fn intern(base: Base, remedies: FailoverRemedySet) -> &'static Behaviour {
-    let is_match = |known: &&Behaviour| known.base == base && known.remedies == remedies;
-    if let Some(named) = VERSIONS.iter().find(is_match) {
+/// Returns the unique version for a valid combination. `shipped` has the names of remedies that have
+/// become changes of later releases, and that stored files can still name.
+fn intern(
+    release: &'static Behaviour,
+    remedies: FailoverRemedySet,
+    shipped: &[&str],
+) -> &'static Behaviour {
+    let is_match =
+        |known: &&Behaviour| known.release == release.release && known.remedies == remedies;
+    if shipped.is_empty()
+        && let Some(named) = versions().iter().chain([release]).find(is_match)
+    {
         return named;
+    }
+
+    let mut rules = remedies
+        .iter()
+        .fold(release.clone(), Behaviour::with_remedy);
+    let mut names = vec![release.name];
+    let mut summaries = vec![release.name];
+    let mut sources = vec![release.source];
+    for remedy in remedies.iter() {
+        names.push(remedy.name());
+        summaries.push(remedy.summary());
+        sources.push(remedy.source());
+    }
+    names.extend(shipped);
+    for change in shipped.iter().copied().filter_map(shipped_remedy) {
+        (change.apply)(&mut rules);
+        summaries.push(change.summary);
+        sources.push(change.source);
     }
 
     // The list is only pushed to, so a panic cannot have left it inconsistent.
     let mut known = COMBINATIONS
         .lock()
         .unwrap_or_else(std::sync::PoisonError::into_inner);
-    if let Some(found) = known.iter().copied().find(is_match) {
+    let name = names.join("+");
+    if let Some(found) = known.iter().find(|known| known.name == name) {
         return found;
     }
 
-    let joined = |part: fn(Remedy) -> &'static str, separator: &str| {
-        remedies
-            .iter()
-            .map(part)
-            .collect::<Vec<_>>()
-            .join(separator)
-    };
-    // The leak is bounded: there are a few thousand combinations, and each is created once.
-    let leak = |text: String| -> &'static str { Box::leak(text.into_boxed_str()) };
-
-    let version = base.name();
-    let rules = remedies
-        .iter()
-        .fold(base.behaviour(), |rules, remedy| rules.with_remedy(remedy));
+    // The leak is bounded, because each combination is created once.
     let behaviour: &'static Behaviour = Box::leak(Box::new(Behaviour {
-        name: leak(format!("{version}+{}", joined(Remedy::name, "+"))),
+        name: name.leak(),
         aliases: &[],
-        summary: leak(format!("{version}; {}", joined(Remedy::summary, "; "))),
-        source: leak(format!(
-            "{}; {}",
-            rules.source,
-            joined(Remedy::source, "; ")
-        )),
+        summary: summaries.join("; ").leak(),
+        source: sources.join("; ").leak(),
         ..rules
     }));
-
     known.push(behaviour);
     behaviour
+}
+
+/// Returns the release with a plain number such as `8.0.7`, `7.0` or `redis-8.0.3`.
+fn release_numbered(number: &str) -> Option<&'static Behaviour> {
+    let digits = number.strip_prefix(REDIS_PREFIX).unwrap_or(number);
+    let digits = digits
+        .split_once("-rc")
+        .map_or(digits, |(digits, _)| digits);
+    let is_plain = digits.chars().all(|c| c.is_ascii_digit() || c == '.');
+    is_plain.then(|| Behaviour::of_server(number))?
 }
 
 impl Behaviour {
     /// Looks up a version. These forms are accepted:
     ///
-    /// - a name or alias in [`VERSIONS`], or a release number such as `8.0.7`;
+    /// - a release such as `8.0.7`, a line such as `8.0` for its newest patch, or a proposed version;
     /// - another spelling of a version, such as `v8.0.2` or `latest` (see [`canonical_version`]);
     /// - a release that is newer than the model, which stands for the newest of its product;
     /// - one of those with remedies in any order: `8.0.1+target-holds+idempotent-promotion`;
@@ -153,11 +169,7 @@ impl Behaviour {
                 .ok_or_else(|| VersionNameError::UnknownDefect(defect.to_owned()))?;
             return Ok(valid.broken_by(defect).unwrap_or(valid));
         }
-        let exactly = |name: &str| {
-            let known = |b: &&Behaviour| b.name == name || b.aliases.contains(&name);
-            let known = VERSIONS.iter().find(known);
-            known.or_else(|| Behaviour::of_release(name))
-        };
+        let exactly = |name: &str| version_called(name).or_else(|| release_numbered(name));
         let nearest = |name: &str| {
             if is_newer_than_model(name) {
                 exactly(nearest_version(name)?)
@@ -181,12 +193,19 @@ impl Behaviour {
         let head = parts.next().unwrap_or_default();
         let start = is(head).ok_or_else(|| VersionNameError::Unknown(head.to_owned()))?;
         let mut remedies = start.remedies;
+        let mut shipped = Vec::new();
         for part in parts {
+            if shipped_remedy(part).is_some() {
+                shipped.push(part);
+                continue;
+            }
             let remedy = Remedy::ALL.into_iter().find(|r| r.name() == part);
             let remedy = remedy.ok_or_else(|| VersionNameError::UnknownRemedy(part.to_owned()))?;
             remedies = add_remedy(start.base, remedies, remedy)?;
         }
-        Ok(intern(start.base, remedies))
+        shipped.sort_unstable();
+        shipped.dedup();
+        Ok(intern(start.plain_release(), remedies, &shipped))
     }
 
     /// Like [`find`](Self::find), but discards the error.
@@ -238,7 +257,8 @@ fn describe_error(name: &str, error: &VersionNameError) -> String {
              `rebound bisect` prints, as in \"8.0.0-rc1 with while_in_progress of 8.0.1\""
         ),
         VersionNameError::Unknown(part) => {
-            let names: Vec<&str> = VERSIONS.iter().map(|version| version.name).collect();
+            let known = versions().iter().chain(releases());
+            let names: Vec<&str> = known.map(|version| version.name).unique().collect();
             let mut problem = no_such("version", "versions", part, &names);
             if part != name {
                 problem = format!("version {quoted_name}: {problem} before the remedies");
@@ -284,12 +304,6 @@ fn describe_error(name: &str, error: &VersionNameError) -> String {
             remedy.name(),
             base.name()
         ),
-        VersionNameError::NeedsRefusals(remedy, base) => format!(
-            "version {quoted_name}: \"{}\" needs vote refusals, which {} does not send \
-             (FAILOVER_AUTH_NACK, 9.2): {suggestion}",
-            remedy.name(),
-            base.name()
-        ),
         VersionNameError::NeedsMigrations(remedy, base) => format!(
             "version {quoted_name}: \"{}\" needs CLUSTER MIGRATESLOTS, which {} does not have: \
              {suggestion}",
@@ -310,7 +324,6 @@ fn suggest_remedies(name: &str, error: &VersionNameError) -> String {
         | VersionNameError::InBase(remedy, _)
         | VersionNameError::ContradictsBase(remedy, ..)
         | VersionNameError::NeedsCapa(remedy, _)
-        | VersionNameError::NeedsRefusals(remedy, _)
         | VersionNameError::NeedsMigrations(remedy, _) => remedy.name(),
     };
     // The longest valid prefix ends just before the invalid remedy.
@@ -337,7 +350,7 @@ mod tests {
     #[test]
     fn all_spellings_of_a_combination_are_one_version() {
         let one = Behaviour::find("8.0.1+idempotent-promotion+target-holds").expect("in order");
-        let other = Behaviour::find("8.0.0-rc2+target-holds+idempotent-promotion");
+        let other = Behaviour::find("v8.0.1+target-holds+idempotent-promotion");
         assert!(std::ptr::eq(one, other.expect("in order")));
         assert_eq!(one.name, "8.0.1+target-holds+idempotent-promotion");
         let combined = Behaviour::find("none+pause-first+state-check").expect("in order");
@@ -350,11 +363,12 @@ mod tests {
     #[test]
     fn a_release_is_known_by_its_number() {
         for (release, version) in [
-            ("8.0.4", "8.0.1"),
-            ("8.0.7", "8.0.9"),
-            ("8.1.3", "8.1"),
-            ("9.0.4", "9.0"),
-            ("8.0.7+target-holds", "8.0.9+target-holds"),
+            ("8.0.4", "8.0.4"),
+            ("8.1", "8.1.13"),
+            ("latest", "9.2.2"),
+            ("9.2.0-rc1", "9.2.0"),
+            ("9.1+target-holds", "9.1.5+target-holds"),
+            ("8.0.7+target-holds", "8.0.7+target-holds"),
         ] {
             let found = Behaviour::named(release).map(|found| found.name);
             assert_eq!(found, Some(version), "{release}");
@@ -365,8 +379,19 @@ mod tests {
     }
 
     #[test]
+    fn a_shipped_remedy_adds_its_change_to_any_release() {
+        let find = |name| Behaviour::find(name).expect(name);
+        assert!(find("9.1.2").sentinel.keeps_stale_down_reports);
+        let backported = find("9.1.2+expire-down-reports");
+        assert!(!backported.sentinel.keeps_stale_down_reports);
+        assert!(!find("8.1+no-late-votes+target-holds").cluster.late_votes);
+        let released = find("9.2+curable-refusals+answers-by-voter");
+        assert_eq!(released.cluster, find("9.2").cluster);
+    }
+
+    #[test]
     fn named_versions_are_what_their_aliases_spell() {
-        for version in VERSIONS {
+        for version in versions() {
             let remedies: Vec<_> = version.remedies.iter().map(Remedy::name).collect();
             let mut spelled = version.base.name().to_owned();
             for remedy in remedies {
@@ -381,7 +406,7 @@ mod tests {
     fn each_remedy_changes_a_rule_and_only_those_of_its_axis() {
         for base in Base::ALL {
             for remedy in base.behaviour().compatible_remedies() {
-                let with = base.behaviour().with_remedy(remedy);
+                let with = base.behaviour().clone().with_remedy(remedy);
                 let plain = base.behaviour();
                 let changed = [
                     (
@@ -409,22 +434,6 @@ mod tests {
                     (
                         RemedyTargetRule::ClientGuard,
                         with.client_guard != plain.client_guard,
-                    ),
-                    (
-                        RemedyTargetRule::LostElection,
-                        with.cluster.lost_election != plain.cluster.lost_election,
-                    ),
-                    (
-                        RemedyTargetRule::CountedRefusals,
-                        with.cluster.counted_refusals != plain.cluster.counted_refusals,
-                    ),
-                    (
-                        RemedyTargetRule::LateVotes,
-                        with.cluster.late_votes != plain.cluster.late_votes,
-                    ),
-                    (
-                        RemedyTargetRule::DownReports,
-                        with.stale_down_reports != plain.stale_down_reports,
                     ),
                     (RemedyTargetRule::SlotNews, with.cluster.slots_told_at_once),
                     (
@@ -482,12 +491,6 @@ mod tests {
             NeedsCapa(Remedy::TargetHolds, Base::V7_2_7)
         );
         assert!(Behaviour::find("7.2.7+pause-first+idempotent-promotion").is_ok());
-        assert_eq!(
-            error("9.1+curable-refusals"),
-            NeedsRefusals(Remedy::CurableRefusals, Base::V9_1)
-        );
-        assert!(Behaviour::find("9.2+curable-refusals+answers-by-voter").is_ok());
-        assert!(Behaviour::find("8.0.9+no-late-votes").is_ok());
         assert_eq!(error("8.0.1 but late"), UnknownDefect("late".into()));
         assert_eq!(error("8.0.x but second-vote"), Unknown("8.0.x".into()));
         assert_eq!(
@@ -542,12 +545,8 @@ mod tests {
                 ],
             ),
             (
-                "9.1+curable-refusals",
-                &["which 9.1 does not send", "\"no-late-votes\""],
-            ),
-            (
                 "8.1+slots-told-at-once",
-                &["MIGRATESLOTS, which 8.1 does not have", "\"no-late-votes\""],
+                &["MIGRATESLOTS, which 8.1 does not have", "\"target-holds\""],
             ),
         ] {
             let error = version_named(name).expect_err(name);

@@ -370,7 +370,7 @@ impl Behaviour {
         if let Some(found) = known.iter().copied().find(|known| known.name == name) {
             return Some(found);
         }
-        let mut broken = Behaviour { ..*self };
+        let mut broken = self.clone();
         defect.apply(&mut broken);
         if broken == *self {
             return None;

@@ -41,33 +41,13 @@ pub struct LegacyRedisRules {
 }
 
 impl LegacyRedisRules {
-    /// 7.0 and later.
-    pub(crate) const V7_0: LegacyRedisRules = LegacyRedisRules {
-        pauses_are_apart: true,
-        history_is_kept: true,
-        history_is_loaded: true,
-        diskless_sync: true,
-        manual_failover_unpauses: true,
-        shutdown_waits: true,
-        scripts_declare: true,
-        newer_flags: true,
-        half_moved_waits: true,
-        cluster_hostnames: true,
-    };
-
-    /// 6.2.0 to 6.2.7.
-    pub(crate) const V6_2_7: LegacyRedisRules = LegacyRedisRules {
-        manual_failover_unpauses: false,
-        ..LegacyRedisRules::V6_2
-    };
-
-    /// 6.2.8 and later.
-    pub(crate) const V6_2: LegacyRedisRules = LegacyRedisRules {
+    /// Redis 6.2.0.
+    pub(super) const OLDEST: LegacyRedisRules = LegacyRedisRules {
         pauses_are_apart: false,
         history_is_kept: false,
         history_is_loaded: false,
         diskless_sync: false,
-        manual_failover_unpauses: true,
+        manual_failover_unpauses: false,
         shutdown_waits: false,
         scripts_declare: false,
         newer_flags: false,
@@ -102,15 +82,19 @@ impl LegacyRedisRules {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::valkey::Base;
 
     #[test]
     fn versions_differ_in_few_flags() {
         let differs =
-            |kind: &&CommandKind| LegacyRedisRules::V6_2.command_flags(**kind) != kind.flags();
+            |kind: &&CommandKind| LegacyRedisRules::OLDEST.command_flags(**kind) != kind.flags();
         let names: Vec<_> = CommandKind::ALL.iter().filter(differs).collect();
         assert_eq!(names.len(), 8, "{names:?}");
         for kind in CommandKind::ALL {
-            assert_eq!(LegacyRedisRules::V7_0.command_flags(*kind), kind.flags());
+            assert_eq!(
+                Base::V7_0.behaviour().redis.command_flags(*kind),
+                kind.flags()
+            );
         }
     }
 }

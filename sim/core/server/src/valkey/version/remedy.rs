@@ -62,26 +62,6 @@ pub enum Remedy {
     /// Clients back off, with jitter, before they follow a redirect to a node that has already
     /// redirected the command, as TiKV's client does. Servers do not change.
     BounceGuard,
-    /// A replica tracks which voters have replied. It abandons its election when the votes that it
-    /// has and can still get are not a majority (PR 4655, for issue 4626).
-    ///
-    /// 9.2 subtracts the failed voters and the refusals. That counts a voter twice if it refused
-    /// and failed, and discounts a vote whose voter failed afterwards, so 9.2 abandons elections
-    /// that it could win.
-    AnswersByVoter,
-    /// A refusal counts against an election only if the next epoch removes its reason: the voter
-    /// has already voted, the epoch is old, or the slots have a newer owner, which the voter has
-    /// just reported (PR 4700).
-    ///
-    /// 9.2 counts all refusals and retries at once. A voter that has just started, or that
-    /// considers the requester's primary alive, then refuses again immediately.
-    CurableRefusals,
-    /// A vote counts only while a vote request is outstanding (a review of PR 4655).
-    ///
-    /// A replica that abandons an election keeps its epoch until it sends the next request. A vote
-    /// that arrives in between was cast in the old epoch but counts in the new one, in which the
-    /// voter may also vote for another replica.
-    NoLateVotes,
     /// The target of a slot migration broadcasts its new slots in the turn in which it takes them.
     ///
     /// 9.0 defers this to the next `clusterBeforeSleep`, and nothing wakes the node for it. For up
@@ -96,12 +76,6 @@ pub enum Remedy {
     /// Until then it holds its old shard's data. Every version measures their age from when the
     /// node left its old primary, and so considers them recent.
     StandsWhenSynced,
-    /// Sentinel expires its peers' reports that the primary is down in every tick, as it did before
-    /// PR 2763.
-    ///
-    /// 9.1 keeps them while it considers the primary up. After one outage, a single Sentinel that
-    /// loses the primary therefore counts a quorum.
-    ExpireDownReports,
 }
 
 /// The rule that a remedy changes. A version has at most one remedy on each axis.
@@ -125,20 +99,12 @@ pub enum RemedyTargetRule {
     RedirectEpoch,
     /// The clients' defence against redirect loops.
     ClientGuard,
-    /// The test for abandoning an election.
-    LostElection,
-    /// The refusals that count against an election.
-    CountedRefusals,
-    /// The handling of late votes.
-    LateVotes,
     /// The announcement of a completed slot migration.
     SlotNews,
     /// Manual failovers at the end of a slot migration.
     FailoverInMigration,
     /// The eligibility of a replica that has joined another shard.
     JoiningReplica,
-    /// The lifetime of the reports that make Sentinel's quorum.
-    DownReports,
 }
 
 impl RemedyTargetRule {
@@ -156,15 +122,11 @@ impl RemedyTargetRule {
             RemedyTargetRule::PromotionCheck => "what a promotion depends on",
             RemedyTargetRule::RedirectEpoch => "what a redirect contains",
             RemedyTargetRule::ClientGuard => "what clients do about redirects that lead back",
-            RemedyTargetRule::LostElection => "when refusals end an election",
-            RemedyTargetRule::CountedRefusals => "which refusals count",
-            RemedyTargetRule::LateVotes => "whether late votes count",
             RemedyTargetRule::SlotNews => "when a slot migration is announced",
             RemedyTargetRule::FailoverInMigration => {
                 "manual failovers at the end of a slot migration"
             }
             RemedyTargetRule::JoiningReplica => "a replica that has joined another shard",
-            RemedyTargetRule::DownReports => "when Sentinel forgets its peers' reports",
         }
     }
 }
@@ -192,13 +154,9 @@ impl Remedy {
             Remedy::CheckedPromotion => RemedyTargetRule::PromotionCheck,
             Remedy::EpochRedirect => RemedyTargetRule::RedirectEpoch,
             Remedy::BounceGuard => RemedyTargetRule::ClientGuard,
-            Remedy::AnswersByVoter => RemedyTargetRule::LostElection,
-            Remedy::CurableRefusals => RemedyTargetRule::CountedRefusals,
-            Remedy::NoLateVotes => RemedyTargetRule::LateVotes,
             Remedy::SlotsToldAtOnce => RemedyTargetRule::SlotNews,
             Remedy::FailoverAfterSlots => RemedyTargetRule::FailoverInMigration,
             Remedy::StandsWhenSynced => RemedyTargetRule::JoiningReplica,
-            Remedy::ExpireDownReports => RemedyTargetRule::DownReports,
         }
     }
 
@@ -216,19 +174,10 @@ impl Remedy {
             | Remedy::DemoteWhenConnected
             | Remedy::IdempotentPromotion
             | Remedy::CheckedPromotion
-            | Remedy::AnswersByVoter
-            | Remedy::CurableRefusals
-            | Remedy::NoLateVotes
             | Remedy::SlotsToldAtOnce
             | Remedy::FailoverAfterSlots
-            | Remedy::StandsWhenSynced
-            | Remedy::ExpireDownReports => false,
+            | Remedy::StandsWhenSynced => false,
         }
-    }
-
-    /// Returns whether the remedy needs `FAILOVER_AUTH_NACK` (9.2).
-    pub(crate) const fn needs_refusals(self) -> bool {
-        matches!(self, Remedy::AnswersByVoter | Remedy::CurableRefusals)
     }
 
     /// Returns whether the remedy needs `CLUSTER MIGRATESLOTS` (9.0).
@@ -270,14 +219,6 @@ impl Remedy {
                 "clients wait before they follow a redirect back to a node that already \
                  redirected them"
             }
-            Remedy::AnswersByVoter => {
-                "a replica abandons an election only when its votes and the remaining voters \
-                 cannot form a majority"
-            }
-            Remedy::CurableRefusals => {
-                "refusals count against an election only if the next epoch can change them"
-            }
-            Remedy::NoLateVotes => "votes for an abandoned election are discarded",
             Remedy::SlotsToldAtOnce => {
                 "the target of a slot migration broadcasts its new slots at once"
             }
@@ -287,9 +228,6 @@ impl Remedy {
             }
             Remedy::StandsWhenSynced => {
                 "a replica that has joined another shard can be elected only after it has synced"
-            }
-            Remedy::ExpireDownReports => {
-                "a Sentinel forgets its peers' reports after five seconds, even while the primary is up"
             }
         }
     }
@@ -322,15 +260,6 @@ impl Remedy {
                 "redirect loops between two replicas, including those of REPLICAOF by hand: thousands of redirects become tens"
             }
             Remedy::BounceGuard => "storms: thousands of redirects become tens",
-            Remedy::AnswersByVoter => {
-                "abandoned elections that could have been won, which no built-in scenario shows"
-            }
-            Remedy::CurableRefusals => {
-                "elections that repeat without a pause, hundreds in a second"
-            }
-            Remedy::NoLateVotes => {
-                "elections won with votes of an earlier one, and two nodes with one epoch"
-            }
             Remedy::SlotsToldAtOnce => {
                 "slots that return to their source, and the writes lost with them"
             }
@@ -338,7 +267,6 @@ impl Remedy {
                 "slots that return to their source after a manual failover"
             }
             Remedy::StandsWhenSynced => "the loss of a shard's keys",
-            Remedy::ExpireDownReports => "failovers of a primary that only one Sentinel has lost",
         }
     }
 
@@ -372,15 +300,9 @@ impl Remedy {
                  after a promotion; five to ten seconds for a client of a replica of a replica"
             }
             Remedy::BounceGuard => "up to a second of back-off after a promotion",
-            Remedy::AnswersByVoter => "nothing that was measured",
-            Remedy::CurableRefusals => {
-                "after a temporary refusal, the next election waits four node timeouts"
-            }
-            Remedy::NoLateVotes => "nothing that was measured",
             Remedy::SlotsToldAtOnce => "nothing that was measured",
             Remedy::FailoverAfterSlots => "a manual failover that begins up to 0.1 s later",
             Remedy::StandsWhenSynced => "a shard without a primary until an operator acts",
-            Remedy::ExpireDownReports => "nothing that was measured",
         }
     }
 
@@ -409,16 +331,10 @@ impl Remedy {
                  redirects from a replica of a replica"
             }
             Remedy::BounceGuard => "more than one redirect for a command",
-            Remedy::AnswersByVoter => "refusals that a new epoch cannot change",
-            Remedy::CurableRefusals => "abandoned elections that could have been won",
-            Remedy::NoLateVotes => "epochs that nodes take without a vote",
             Remedy::SlotsToldAtOnce => "failovers whose replica misses the broadcast",
             Remedy::FailoverAfterSlots => "automatic failovers",
             Remedy::StandsWhenSynced => {
                 "clusters with cluster-replica-validity-factor 0, and CLUSTER FAILOVER FORCE"
-            }
-            Remedy::ExpireDownReports => {
-                "reports about the old primary, which count against the new one for five seconds"
             }
         }
     }
@@ -444,14 +360,10 @@ impl Remedy {
                 "a proposal after issue 821; Kafka KIP-951 and CockroachDB order such answers likewise"
             }
             Remedy::BounceGuard => "tikv/client-go b75f6ef config/retry/config.go:127-128",
-            Remedy::AnswersByVoter => "issue 4626; PR 4655, open in September 2026",
-            Remedy::CurableRefusals => "PR 4700, open in September 2026",
-            Remedy::NoLateVotes => "the review of PR 4655, open in September 2026",
             Remedy::SlotsToldAtOnce | Remedy::FailoverAfterSlots => {
                 "a proposal after issue 2724, open in December 2026"
             }
             Remedy::StandsWhenSynced => "redis PR 15680, merged there in 2026",
-            Remedy::ExpireDownReports => "a proposal: sentinel.c of 9.0, before PR 2763",
         }
     }
 }
@@ -467,6 +379,11 @@ impl FailoverRemedySet {
     /// Returns the set with `remedy` added.
     pub const fn with(self, remedy: Remedy) -> FailoverRemedySet {
         FailoverRemedySet(self.0 | 1 << remedy as u32)
+    }
+
+    /// Returns whether the set has no remedy.
+    pub const fn is_empty(self) -> bool {
+        self.0 == 0
     }
 
     /// Returns whether the set contains `remedy`.

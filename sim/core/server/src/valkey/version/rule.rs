@@ -52,7 +52,11 @@ rules! {
     dual_channel;
     snapshot_reader;
     empty_stream;
-    stale_down_reports;
+    sentinel.coordinates;
+    sentinel.abort_policy;
+    sentinel.dies_without_old_primary;
+    sentinel.keeps_stale_down_reports;
+    sentinel.distrusts_relayed_hellos;
     redis.pauses_are_apart;
     redis.history_is_kept;
     redis.history_is_loaded;
@@ -68,12 +72,11 @@ rules! {
     cluster.planned_at_fail;
     cluster.best_replica_at_once;
     cluster.stale_fail_flag;
+    cluster.forces_retried_votes;
     cluster.reset_by_foreign_epoch;
     cluster.votes_are_rationed;
     cluster.refusal_with_update;
     cluster.refusal_is_told;
-    cluster.lost_election;
-    cluster.counted_refusals;
     cluster.late_votes;
     cluster.restarted_votes;
     cluster.manual_resets_election;
@@ -120,6 +123,8 @@ rules! {
     cluster.broadcasts_replica_migration;
     cluster.checks_multi_meet;
     cluster.shutdown_failover;
+    cluster.shutdown_respects_no_failover;
+    cluster.ignores_replica_cycles;
     cluster.meet_reopens_link;
     cluster.promotion_is_claim;
     cluster.updates_stale_replicas;
@@ -153,11 +158,8 @@ impl VersionRuleAccessor {
 
 /// Looks up a name that [`VersionRuleAccessor::swap_in`] gives to two plain versions.
 pub(super) fn mixed_version(name: &str) -> Option<&'static Behaviour> {
-    let plain = |name: &str| {
-        let version = Behaviour::named(name)?;
-        let is_plain = version.name == version.base.name();
-        is_plain.then_some(version)
-    };
+    let plain =
+        |name: &str| Behaviour::named(name).filter(|version| *version == version.plain_release());
     let (own, rest) = name.split_once(WITH)?;
     let (rule, donor) = rest.split_once(OF)?;
     if donor.contains(WITH) {
@@ -165,6 +167,11 @@ pub(super) fn mixed_version(name: &str) -> Option<&'static Behaviour> {
     }
     let own = plain(own)?;
     let donor = plain(donor)?;
+    // Release `b33b1f9` printed this rule of Sentinel without its prefix.
+    let rule = match rule {
+        "stale_down_reports" => "sentinel.keeps_stale_down_reports",
+        rule => rule,
+    };
     let rule = RULES.iter().find(|known| known.name == rule)?;
 
     // The list is only pushed to, so a panic cannot have left it inconsistent.
@@ -180,13 +187,13 @@ pub(super) fn mixed_version(name: &str) -> Option<&'static Behaviour> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::valkey::VERSIONS;
+    use crate::valkey::versions;
 
     /// Fails if a field is missing from `rules!`.
     #[test]
     fn all_rules_together_make_the_other_version() {
-        for one in VERSIONS {
-            for other in VERSIONS {
+        for one in versions() {
+            for other in versions() {
                 let mut mixed = Behaviour { ..*one };
                 VersionRuleAccessor::between(one, other)
                     .for_each(|rule| (rule.take)(&mut mixed, other));

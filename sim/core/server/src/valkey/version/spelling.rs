@@ -2,11 +2,9 @@
 
 use std::cmp::Reverse;
 
-use super::base::Base;
-use super::behaviour::VERSIONS;
-
-/// The newest modelled version of Valkey that was compared with a server.
-const LATEST: Base = Base::V9_1;
+use super::behaviour::Behaviour;
+use super::release::ServerRelease;
+use super::table::{releases, version_called};
 
 /// The last version that Redis and Valkey have in common.
 const FORK: (u32, u32) = (7, 2);
@@ -31,8 +29,7 @@ pub fn canonical_version(text: &str) -> Option<String> {
 }
 
 fn known_names() -> Vec<&'static str> {
-    let versions = VERSIONS.iter();
-    versions
+    releases()
         .flat_map(|version| version.aliases.iter().copied().chain([version.name]))
         .collect()
 }
@@ -80,6 +77,9 @@ impl ReleaseSeries {
 /// Returns the last modelled release of the same product up to `text`, or else the oldest. A later
 /// release could have a fix that the user's servers lack.
 pub fn nearest_version(text: &str) -> Option<&'static str> {
+    if let Some(known) = Behaviour::of_server(&canonical_version(text).unwrap_or_default()) {
+        return Some(known.name);
+    }
     let wanted = ReleaseSeries::of_text(text)?;
     let relatives = wanted.modelled_relatives();
 
@@ -89,11 +89,18 @@ pub fn nearest_version(text: &str) -> Option<&'static str> {
         .filter(|(number, _)| *number <= wanted.number);
     let best = earlier.min_by_key(|(number, name)| (Reverse(*number), name.len()));
     let (_, name) = best.or(relatives.iter().min())?;
-    Some(name)
+    Some(version_called(name)?.name)
 }
 
-/// Returns whether `text` names a release that is newer than any of its product in the model.
+/// Returns whether `text` names a patch of Valkey that is newer than its line in the model, or a line
+/// that is newer than any of its product.
 pub fn is_newer_than_model(text: &str) -> bool {
+    let name = canonical_version(text).unwrap_or_default();
+    if let Some(known) = Behaviour::of_server(&name) {
+        let is_later = |named: ServerRelease| named.is_valkey() && named > known.release;
+        return name != known.release.line_name()
+            && ServerRelease::parse(&name).is_some_and(is_later);
+    }
     ReleaseSeries::of_text(text).is_some_and(|wanted| {
         let mut relatives = wanted.modelled_relatives().into_iter();
         relatives.all(|(number, _)| number < wanted.number)
@@ -144,8 +151,8 @@ fn canonical_among(text: &str, known: &[&str]) -> Option<String> {
     };
     let number = candidate.map_or(number.clone(), |rc| format!("{number}-{rc}"));
 
-    // Up to the fork, a Redis version has no prefix.
-    if !is_redis || version <= FORK {
+    // Before the fork, a Redis version has no prefix.
+    if !is_redis || version < FORK {
         return Some(number);
     }
     let exact = format!("redis-{number}");
@@ -175,17 +182,16 @@ fn major_and_minor(name: &str) -> Option<(u32, u32)> {
 
 /// Returns the newest released version of a product among the `known` names.
 fn newest_release(known: &[&str], is_redis: bool, major: Option<u32>) -> Option<(u32, u32)> {
-    let last = if is_redis {
-        FORK
-    } else {
-        major_and_minor(LATEST.name())?
-    };
     let versions = known
         .iter()
         .filter_map(|name| match name.strip_prefix("redis-") {
             Some(number) if is_redis => major_and_minor(number),
             Some(_) => None,
-            None => major_and_minor(name).filter(|version| *version <= last),
+            // `7.4` is an alias of Redis, and so no release of Valkey.
+            None => major_and_minor(name).filter(|version| match version {
+                (7, 4) => is_redis,
+                _ => !is_redis || *version <= FORK,
+            }),
         });
     versions
         .filter(|version| major.is_none_or(|major| version.0 == major))
@@ -201,15 +207,18 @@ mod tests {
         for (text, nearest, is_newer) in [
             ("8.10.3", "redis-8.8", true),
             ("redis:9.0-alpine", "redis-8.8", true),
-            ("9.4.1", "9.2", true),
-            ("10", "9.2", true),
+            ("9.4.1", "9.2.2", true),
+            ("10", "9.2.2", true),
+            ("valkey:9.1.6", "9.1.5", true),
+            ("9.1", "9.1.5", false),
+            ("redis:7.2.30", "redis-7.2", false),
             ("8.7.1", "redis-8.6", false),
             ("5.0.14", "6.2", false),
         ] {
             assert_eq!(nearest_version(text), Some(nearest), "{text}");
             assert_eq!(is_newer_than_model(text), is_newer, "{text}");
         }
-        assert!(!is_newer_than_model("9.2.3") && !is_newer_than_model("merged"));
+        assert!(!is_newer_than_model("9.2.2") && !is_newer_than_model("merged"));
     }
 
     #[test]
@@ -228,9 +237,9 @@ mod tests {
             ("v8.0.2", "8.0.2"),
             ("8.0.3", "8.0.3"),
             ("8", "8.1"),
-            ("9", "9.1"),
-            ("latest", "9.1"),
-            ("valkey:alpine", "9.1"),
+            ("9", "9.2"),
+            ("latest", "9.2"),
+            ("valkey:alpine", "9.2"),
             ("Valkey 9.0.1", "9.0.1"),
             ("valkey-8.0.0-rc1", "8.0.0-rc1"),
             ("8.1-alpine3.21", "8.1"),

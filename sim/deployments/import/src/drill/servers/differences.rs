@@ -71,6 +71,9 @@ pub(super) fn compare(
     if matches!(setting.name, "requirepass" | "user") {
         return compare_accounts(setting.name, (name, server), (other, reference));
     }
+    if setting.name == "role" {
+        return compare_roles((name, server), (other, reference));
+    }
     if is_unreported(setting.name, server) || is_unreported(setting.name, reference) {
         return None;
     }
@@ -142,6 +145,33 @@ impl<'a> Accounts<'a> {
     }
 }
 
+/// Finds a role whose definition on the server lets one of its users do less than on the reference.
+fn compare_roles(
+    (name, server): NamedSettings<'_>,
+    (other, reference): NamedSettings<'_>,
+) -> Option<SettingDifference> {
+    let own_roles = entries(server, "role");
+    let wanted_roles = entries(reference, "role");
+
+    for (user, rules) in entries(server, "user") {
+        let account = AclUser(rules);
+        let allowed = account.with_roles(&own_roles);
+        let is_reduced = |role: &&(String, Vec<String>)| {
+            !allowed.has_permissions_of(&account.with_roles(std::slice::from_ref(role)))
+        };
+
+        if account.is_enabled()
+            && let Some((role, _)) = wanted_roles.iter().find(is_reduced)
+        {
+            return Some(SettingDifference::Unfit(format!(
+                "Compared with {other}, the ACL role {role} of the user {user} has other \
+                 permissions on {name} (`role`)"
+            )));
+        }
+    }
+    None
+}
+
 /// Finds an account of the reference with which a client could do less on the server. `setting` is
 /// `requirepass` for a default user without a line of its own, and `user` for all others.
 fn compare_accounts(
@@ -153,6 +183,9 @@ fn compare_accounts(
     let own_users = entries(server, "user");
     let wanted_accounts = Accounts::new(reference, &wanted_users);
     let own_accounts = Accounts::new(server, &own_users);
+
+    // A role of both servers is compared by itself, so here it has the reference's definition.
+    let roles = [entries(reference, "role"), entries(server, "role")].concat();
 
     let users = wanted_users.iter().chain(&own_users);
     let mut names = users.map(|(user, _)| user.as_str()).collect_vec();
@@ -169,7 +202,13 @@ fn compare_accounts(
             None if !shows_users(server) => return None,
             None => "is missing",
             Some(own) if !own.is_enabled() => "is off",
-            Some(own) if !own.has_permissions_of(&wanted) => "has other permissions",
+            Some(own)
+                if !own
+                    .with_roles(&roles)
+                    .has_permissions_of(&wanted.with_roles(&roles)) =>
+            {
+                "has other permissions"
+            }
             Some(own) if own.accepts_logins_of(&wanted) => return None,
             Some(own) => {
                 let rules = own.0.iter().chain(&wanted.0);

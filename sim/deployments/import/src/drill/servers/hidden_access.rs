@@ -49,7 +49,7 @@ impl DrillServers {
         notes: &mut ImportNotes,
     ) {
         // A server that is known only from its replies gets the lines of another server's file.
-        for key in ["user", "rename-command"] {
+        for key in ["user", "role", "rename-command"] {
             let Some(lines) = deployment
                 .servers()
                 .find_map(|server| server.server_config.get(key))
@@ -117,9 +117,10 @@ impl DrillServers {
     /// Chooses the ACL user of the Sentinels, which no reply shows. They monitor the primary, so
     /// their user is one of those that may.
     fn choose_sentinel_user(&mut self, service: &str, notes: &mut ImportNotes) {
+        let roles = entries(&self.nodes[0].settings, "role");
         let (able, unable): (Vec<_>, Vec<_>) = entries(&self.nodes[0].settings, "user")
             .into_iter()
-            .map(|(name, rules)| (name, AclUser(rules)))
+            .map(|(name, rules)| (name, AclUser(rules).with_roles(&roles)))
             .filter(|(_, user)| user.may_monitor())
             .partition(|(_, user)| {
                 SENTINEL_COMMANDS

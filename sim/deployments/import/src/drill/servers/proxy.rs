@@ -54,7 +54,7 @@ fn refuses(server: &ImportedSettings, requests: &[String]) -> bool {
         |password: &str| password.starts_with(MASK) || find_placeholder(password).is_some();
     let mut users = entries(server, "user").into_iter();
     let accepts = if let Some((_, rules)) = users.find(|(name, _)| name == user_name) {
-        let user = AclUser(rules);
+        let user = AclUser(rules).with_roles(&entries(server, "role"));
         let has_password = |password| is_hidden(password) || user.has_password(password);
         let may_run_check = CHECK_COMMANDS
             .into_iter()

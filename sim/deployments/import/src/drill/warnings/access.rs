@@ -114,7 +114,9 @@ impl ConfiguredProcess {
     fn user(&self, name: &str) -> Option<AclUser> {
         let mut users = self.lines_of("user").filter_map(<[String]>::split_first);
         if let Some((_, rules)) = users.find(|(user, _)| *user == name) {
-            return Some(AclUser(rules.to_vec()));
+            let roles = self.lines_of("role").filter_map(<[String]>::split_first);
+            let roles = roles.map(|(name, rules)| (name.clone(), rules.to_vec()));
+            return Some(AclUser(rules.to_vec()).with_roles(&roles.collect_vec()));
         }
         let password = self.access.required_password.as_deref();
         (name == "default").then(|| AclUser::default_with(password))

@@ -109,6 +109,29 @@ impl AclUser {
         )
     }
 
+    /// Returns the names of its roles (`ACLSetUserRoles`, 9.2.2, acl.c:669).
+    pub(crate) fn role_names(&self) -> Vec<&str> {
+        let mut rules = self.0.iter();
+        let last = rules.rfind(|rule| is_listed(rule, "role=* resetroles reset"));
+        let names = last.and_then(|rule| rule.strip_prefix("role="));
+        names.into_iter().flat_map(|list| list.split(',')).collect()
+    }
+
+    /// Returns the user with the permissions of its roles, which count as further selectors. Of
+    /// several definitions of a role, the first counts.
+    pub(crate) fn with_roles(&self, roles: &[(String, Vec<String>)]) -> AclUser {
+        let mut rules = self.0.clone();
+        for name in self.role_names() {
+            let Some((_, role)) = roles.iter().find(|(defined, _)| defined == name) else {
+                continue;
+            };
+            for selector in AclUser(role.clone()).selectors() {
+                rules.push(format!("({})", selector.0.join(" ")));
+            }
+        }
+        AclUser(rules)
+    }
+
     /// Returns whether it is certain to be allowed everything that `other` is.
     pub(crate) fn has_permissions_of(&self, other: &AclUser) -> bool {
         let covers = |own: &AclUser, wanted: &AclUser| {

@@ -45,9 +45,12 @@ pub(super) fn run(
         if let Some(view) = &mut state.inspection.slots
             && let Some((reply, file)) = inspected.read_node_tables()?
         {
-            view.judged_causes.push(Cause::UnsavedSlots);
-            view.contradictions
-                .extend(own_state::compare_with_file(&plan, node, &reply, &file));
+            // With Raft, the table in the file is an older snapshot, which a log follows.
+            if plan.uses_gossip() {
+                view.judged_causes.push(Cause::UnsavedSlots);
+                view.contradictions
+                    .extend(own_state::compare_with_file(&plan, node, &reply, &file));
+            }
             if !own_state::may_add_slots(&plan) {
                 view.contradictions
                     .extend(own_state::find_slots_on_replica(&plan, node, &reply));

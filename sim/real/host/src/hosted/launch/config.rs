@@ -2,7 +2,7 @@
 //! those files cannot express.
 
 use rebound_engine::Duration;
-use rebound_sim::scenario::{AccessSettings, Plan, ServerSetting};
+use rebound_sim::scenario::{AccessSettings, CLUSTER_PROTOCOL, Plan, ServerSetting};
 use rebound_sim::scenario::{quote_config_word, request::request};
 use rebound_sim::sentinel::{InstanceId, SentinelId};
 use rebound_sim::valkey::{
@@ -75,13 +75,13 @@ pub(crate) fn initial_files(
         InstanceId::Node(node) => {
             lines.extend(node_lines(plan, node, binary));
             if let Some(cluster) = &plan.cluster {
-                let text = if incarnation == 0 {
+                let text = if incarnation == 0 && plan.cluster_protocol().is_none() {
                     nodes_conf(plan, cluster, node, binary.is_at_least(7, 2), |other| {
                         let address = addresses::of_process(plan, InstanceId::Node(other));
                         format!("{address}@{}", bus_port(address.port()))
                     })
                 } else {
-                    blank_nodes_conf(node, incarnation, binary.is_at_least(7, 2))
+                    blank_nodes_conf(plan, node, incarnation, binary.is_at_least(7, 2))
                 };
                 files.push(("nodes.conf", text));
             }
@@ -90,8 +90,10 @@ pub(crate) fn initial_files(
     }
 
     lines.extend(hostnames::settings(plan, process));
+    // Gossip is the default of a build that has this setting, and the only protocol of the others.
+    let is_needed = |(name, _): &&ServerSetting| name != CLUSTER_PROTOCOL || !plan.uses_gossip();
     lines.extend(server_config_lines(
-        plan.real.settings_of(process),
+        plan.real.settings_of(process).filter(is_needed),
         &plan.access_of(process),
     ));
     files.push((CONFIG_FILE, lines.join("\n") + "\n"));
@@ -100,7 +102,7 @@ pub(crate) fn initial_files(
 
 /// Returns the `nodes.conf` that a server without one would create, but with an ID from which Rebound
 /// can tell the node.
-fn blank_nodes_conf(node: NodeId, incarnation: u32, with_shard_id: bool) -> String {
+fn blank_nodes_conf(plan: &Plan, node: NodeId, incarnation: u32, with_shard_id: bool) -> String {
     let id = addresses::process_id(node.0, incarnation);
     // Without this field the node belongs to no shard, and `CLUSTER SHARDS` can make it crash.
     let shard = if with_shard_id {
@@ -108,9 +110,12 @@ fn blank_nodes_conf(node: NodeId, incarnation: u32, with_shard_id: bool) -> Stri
     } else {
         String::new()
     };
-    format!(
-        "{id} :0@0{shard} myself,master - 0 0 0 connected\nvars currentEpoch 0 lastVoteEpoch 0\n"
-    )
+    let variables = if plan.uses_gossip() {
+        "vars currentEpoch 0 lastVoteEpoch 0\n"
+    } else {
+        ""
+    };
+    format!("{id} :0@0{shard} myself,master - 0 0 0 connected\n{variables}")
 }
 
 /// Raises the value of `CONFIG SET maxclients` as in the configuration file. Other commands are

@@ -43,11 +43,12 @@ const INCIDENTAL: [&str; 14] = [
     "protected-mode",
 ];
 /// The settings that `--start-script` leaves to the scenario.
-const ACCESS: [&str; 5] = [
+const ACCESS: [&str; 6] = [
     "requirepass",
     "primaryauth",
     "primaryuser",
     "user",
+    "role",
     "rename-command",
 ];
 
@@ -207,7 +208,7 @@ impl ScriptedConfiguration {
             if !self.is_incidental(&name, &value) {
                 self.ignored.insert(name);
             }
-        } else if self.is_complete && ["user", "rename-command"].contains(&&*name) {
+        } else if self.is_complete && ["user", "role", "rename-command"].contains(&&*name) {
             self.replace(name, value);
         } else if !self.is_complete && (is_refused || ACCESS.contains(&&*current_name)) {
             self.ignored.insert(name);

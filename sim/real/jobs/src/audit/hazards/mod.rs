@@ -5,11 +5,9 @@ mod facts;
 mod tests;
 
 use std::borrow::Cow::Borrowed;
-use std::ops::Range;
 
 use rebound_batch::symptom::Symptom;
 use rebound_engine::Time;
-use rebound_sim::real::ServerBuild;
 use rebound_sim::results::FindingDetail::{
     self, AssertionIn, AssertionOn, DeniedWhileLoading, EarlierOdown, EmptyHash, EndlessLoop,
     ExtraExpiredFields, ExtraUnservedKey, FailedCommand, IdleConsumers, NullDereference,
@@ -17,25 +15,21 @@ use rebound_sim::results::FindingDetail::{
 };
 use rebound_sim::results::{Cause, Finding, RunReport};
 use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::ServerRelease;
 
 use super::history::RunHistory;
-use super::setups::valkey_release;
 use facts::FindingCircumstances;
 use facts::HazardousCommand::{
     Claim, CopyKey, Detach, FlushAll, ForcedFailover, GracefulFailover, MigrateSlots, Multi,
     Replicate, Select, SetSlot,
 };
 
-/// The major, minor and patch numbers of a release of Valkey.
-type PatchRelease = (u32, u32, u32);
-
 /// A defect that released servers are known to have.
 pub(super) struct KnownHazard {
-    /// Its name in checkpoints, which never changes.
+    /// Its name in checkpoints and in the table of defects, which has its releases.
     pub(super) id: &'static str,
     /// Its heading on the findings page.
     pub(super) title: &'static str,
-    releases: Range<PatchRelease>,
     /// The causes of its findings. A broad cause has a detail that the finding must have, such
     /// as the assertion of a crash.
     raises: &'static [(Cause, Option<FindingDetail>)],
@@ -45,18 +39,11 @@ pub(super) struct KnownHazard {
     needs: fn(&FindingCircumstances<'_>) -> bool,
 }
 
-const fn since(major: u32, minor: u32) -> Range<PatchRelease> {
-    (major, minor, 0)..(u32::MAX, 0, 0)
-}
-
-const ALL_RELEASES: Range<PatchRelease> = since(0, 0);
-
 /// The first entry that fits a finding names it.
 pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-reset-keeps-aof",
         title: "A reset replica gets its keys back from the AOF",
-        releases: ALL_RELEASES,
         raises: &[
             (Cause::DifferentAfterReload, Some(ExtraUnservedKey)),
             (
@@ -71,7 +58,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "copy-expired-hash",
         title: "`COPY` of an expired hash can crash the primary",
-        releases: since(9, 0),
         raises: &[
             (Cause::DifferentData, Some(ExtraExpiredFields)),
             (Cause::DifferentAfterReload, Some(ExtraExpiredFields)),
@@ -93,7 +79,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-msetex-unrouted",
         title: "A cluster does not redirect `MSETEX`",
-        releases: since(9, 1),
         raises: &[
             (
                 Cause::ReadonlyError,
@@ -107,7 +92,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "claim-unreplicated-consumer",
         title: "A claim of no entries creates an unreplicated consumer",
-        releases: since(7, 2),
         raises: &[
             (Cause::DifferentData, Some(IdleConsumers)),
             (Cause::DifferentAfterReload, Some(IdleConsumers)),
@@ -118,7 +102,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "dual-channel-chained-database",
         title: "A chained replica writes to the wrong database",
-        releases: since(8, 0),
         raises: &[
             (Cause::DifferentData, None),
             (Cause::ReplicatedCommandFailed, None),
@@ -134,7 +117,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "sentinel-inherited-reports",
         title: "Reports about an old primary count against its successor",
-        releases: ALL_RELEASES,
         raises: &[(Cause::NeverAgreed, Some(EarlierOdown))],
         damages_data: false,
         needs: |run| {
@@ -145,7 +127,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "dual-channel-aof-gap",
         title: "A dual-channel resync leaves writes out of the AOF",
-        releases: since(9, 1),
         raises: &[
             (Cause::DifferentAfterReload, None),
             (Cause::ReplicatedCommandFailed, None),
@@ -159,7 +140,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "aof-torn-transaction",
         title: "A torn transaction stays in the AOF",
-        releases: (0, 0, 0)..(9, 1, 2),
         raises: &[
             (Cause::TornTransaction, None),
             (Cause::DifferentAfterReload, None),
@@ -174,7 +154,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "io-threads-reply-before-aof",
         title: "An I/O thread acknowledges a write that is not in the AOF",
-        releases: since(9, 1),
         raises: &[
             (Cause::ReplyBeforeWrite, None),
             (Cause::ReplyBeforeSync, None),
@@ -185,7 +164,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "sentinel-coordinated-primary-dies",
         title: "A coordinated failover crashes its Sentinel if the old primary dies",
-        releases: (9, 0, 0)..(9, 1, 1),
         raises: &[(Cause::ServerCrashed, Some(NullDereference))],
         damages_data: false,
         needs: |run| run.follows_sentinel_promotion(),
@@ -193,7 +171,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-vote-before-save",
         title: "A primary sends its vote before it saves it",
-        releases: ALL_RELEASES,
         raises: &[(Cause::VoteOvertakesSave, None)],
         damages_data: false,
         needs: |_| true,
@@ -201,7 +178,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-setslot-replayed",
         title: "A replayed `CLUSTER SETSLOT` fails on the former primary",
-        releases: since(8, 0),
         raises: &[(
             Cause::ReplicatedCommandFailed,
             Some(FailedCommand(Borrowed("cluster|setslot"))),
@@ -212,7 +188,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "sentinel-stale-reports",
         title: "One Sentinel can replace a healthy primary",
-        releases: since(9, 1),
         raises: &[(Cause::StaleReports, None)],
         damages_data: false,
         needs: |_| true,
@@ -220,7 +195,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-restarted-primary-fails-peer",
         title: "One restarted primary can fail over a healthy primary",
-        releases: since(8, 1),
         raises: &[(Cause::FailMarkAtStartup, None)],
         damages_data: false,
         needs: |_| true,
@@ -228,7 +202,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-setslot-in-transaction",
         title: "`CLUSTER SETSLOT` in a transaction crashes the primary",
-        releases: since(8, 0),
         raises: &[(Cause::ServerCrashed, Some(AssertionIn(Borrowed("multi.c"))))],
         damages_data: false,
         needs: |run| run.sent_to_one_node(Multi, SetSlot),
@@ -236,7 +209,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-import-ends-while-paused",
         title: "A failed slot import crashes a paused primary",
-        releases: since(9, 0),
         raises: &[(
             Cause::ServerCrashed,
             Some(AssertionOn(Borrowed("isPausedActions"))),
@@ -247,7 +219,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-replica-cycle",
         title: "Late packets send a third node into an endless loop",
-        releases: since(8, 1),
         raises: &[(Cause::ServerCrashed, Some(EndlessLoop))],
         damages_data: false,
         needs: |run| {
@@ -257,7 +228,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-import-split-request",
         title: "A split migration request corrupts the replication stream",
-        releases: since(9, 0),
         raises: &[(Cause::CorruptStream, None)],
         damages_data: true,
         needs: |run| run.sent(MigrateSlots),
@@ -265,7 +235,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-failover-before-first-sync",
         title: "Failing over to a primary's first replica loses all keys",
-        releases: ALL_RELEASES,
         raises: &[(Cause::DifferentData, Some(OffsetZero))],
         damages_data: true,
         needs: |run| run.sent_to_one_node(Replicate, GracefulFailover),
@@ -273,7 +242,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-retry-stale-offset",
         title: "A retried `CLUSTER FAILOVER` loses acknowledged writes",
-        releases: ALL_RELEASES,
         raises: &[
             (Cause::FailoverBeforeCatchUp, None),
             (Cause::Promotion, None),
@@ -284,7 +252,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-sibling-failovers",
         title: "Two manual failovers in one shard lose acknowledged writes",
-        releases: since(8, 1),
         raises: &[
             (Cause::TwoHistories, None),
             (Cause::FailoverBeforeCatchUp, None),
@@ -301,7 +268,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "cluster-failback-stale-offset",
         title: "Failing back loses acknowledged writes",
-        releases: (0, 0, 0)..(8, 1, 0),
         raises: &[
             (Cause::FailoverBeforeCatchUp, None),
             (Cause::Promotion, None),
@@ -314,7 +280,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "aof-denied-transaction",
         title: "A restricted default user loses the AOF's transactions",
-        releases: (7, 0, 0)..(9, 1, 2),
         raises: &[(Cause::ReplicatedCommandFailed, Some(DeniedWhileLoading))],
         damages_data: true,
         // The server's own log line shows the mechanism.
@@ -323,7 +288,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
     KnownHazard {
         id: "flushall-snapshot-offset",
         title: "A replica keeps its keys after `FLUSHALL` and a crash of its primary",
-        releases: since(7, 0),
         raises: &[(Cause::DifferentData, None)],
         damages_data: true,
         needs: |run| {
@@ -368,24 +332,14 @@ impl KnownHazard {
             .as_ref()?
             .builds
             .iter()
-            .map(patch_release);
+            .map(|build| build.nearest_model().release);
         releases.find_map(|release| recognize(data.cause, release, &run))
     }
 }
 
-fn patch_release(build: &ServerBuild) -> PatchRelease {
-    let (major, minor) = valkey_release(build);
-    let patch = build
-        .version
-        .split(['.', '-'])
-        .nth(2)
-        .and_then(|part| part.parse().ok());
-    (major, minor, patch.unwrap_or(0))
-}
-
 fn recognize(
     cause: Cause,
-    release: PatchRelease,
+    release: ServerRelease,
     run: &FindingCircumstances<'_>,
 ) -> Option<&'static KnownHazard> {
     let fits = |(raised, detail): &(Cause, Option<FindingDetail>)| {
@@ -395,6 +349,6 @@ fn recognize(
                 .is_none_or(|detail| run.details.contains(detail))
     };
     KNOWN_HAZARDS.iter().find(|hazard| {
-        hazard.releases.contains(&release) && hazard.raises.iter().any(fits) && (hazard.needs)(run)
+        release.has_defect(hazard.id) && hazard.raises.iter().any(fits) && (hazard.needs)(run)
     })
 }

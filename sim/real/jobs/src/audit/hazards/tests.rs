@@ -15,7 +15,7 @@ use crate::audit::setups::load;
 struct ExampleFinding {
     cause: Cause,
     details: Vec<FindingDetail>,
-    release: PatchRelease,
+    release: &'static str,
     /// Each command follows the name of its node. `crashes` and `resumes a3` stand for those events.
     commands: Vec<&'static str>,
     dual_channel: &'static str,
@@ -29,7 +29,7 @@ fn example(cause: Cause, details: &[FindingDetail], commands: &[&'static str]) -
     ExampleFinding {
         cause,
         details: details.to_vec(),
-        release: (9, 1, 0),
+        release: "9.1.0",
         commands: commands.to_vec(),
         dual_channel: "yes",
         io_threads: 2,
@@ -99,7 +99,12 @@ impl ExampleFinding {
             details: &self.details,
             causes: vec![self.cause],
         };
-        recognize(self.cause, self.release, &run).map(|hazard| hazard.id)
+        recognize(
+            self.cause,
+            ServerRelease::parse(self.release).unwrap(),
+            &run,
+        )
+        .map(|hazard| hazard.id)
     }
 }
 
@@ -121,7 +126,7 @@ fn reloaded() -> ExampleFinding {
 
 fn failback() -> ExampleFinding {
     ExampleFinding {
-        release: (8, 0, 0),
+        release: "8.0.0",
         ..example(Cause::Promotion, &[], &[FAILOVER, "a CLUSTER FAILOVER"])
     }
 }
@@ -157,7 +162,7 @@ fn cases() -> Vec<HazardCase> {
             run.resync_from = None
         }),
         ("dual-channel-aof-gap", reloaded(), |run| {
-            run.release = (9, 0, 0)
+            run.release = "9.0.0"
         }),
         (
             "copy-expired-hash",
@@ -171,7 +176,7 @@ fn cases() -> Vec<HazardCase> {
         (
             "aof-torn-transaction",
             example(Cause::TornTransaction, &[], &[]),
-            |run| run.release = (9, 1, 2),
+            |run| run.release = "9.1.2",
         ),
         (
             "sentinel-coordinated-primary-dies",
@@ -186,7 +191,7 @@ fn further_cases() -> Vec<HazardCase> {
         (
             "aof-denied-transaction",
             example(Cause::ReplicatedCommandFailed, &[DeniedWhileLoading], &[]),
-            |run| run.release = (9, 1, 2),
+            |run| run.release = "9.1.2",
         ),
         (
             "cluster-vote-before-save",
@@ -205,7 +210,7 @@ fn further_cases() -> Vec<HazardCase> {
         (
             "sentinel-stale-reports",
             example(Cause::StaleReports, &[], &[]),
-            |run| run.release = (9, 0, 0),
+            |run| run.release = "9.0.0",
         ),
         (
             "cluster-restarted-primary-fails-peer",
@@ -251,7 +256,7 @@ fn further_cases() -> Vec<HazardCase> {
             |run| run.commands[1] = "b CLUSTER FAILOVER",
         ),
         ("cluster-failback-stale-offset", failback(), |run| {
-            run.release = (8, 1, 0)
+            run.release = "8.1.0"
         }),
     ]
 }

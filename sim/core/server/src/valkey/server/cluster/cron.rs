@@ -180,7 +180,8 @@ impl Cluster {
                 self.handle_manual_failover(turn);
                 self.handle_replica_failover(turn);
             }
-        } else if todo.handle_failover {
+        } else if todo.handle_failover || self.todo.handle_failover {
+            // The second flag is from an election that the update has just reset (9.2).
             self.handle_replica_failover(turn);
         }
         if todo.update_state && !state_first {

@@ -7,7 +7,7 @@ use super::rank::{ElectionDelayTerms, ReplicaRank};
 use super::{Cluster, ClusterToServerAction};
 use crate::valkey::{
     BusKind, CannotFailOver, ClusterEvent, Effect, ElectionReset, EventLoopTurn, InjectedDefect,
-    LostElectionRule, NodeId, RoleBroadcastTiming, VoteRefusal, VoteRefusalCountRule,
+    NodeId, RoleBroadcastTiming, VoteRefusal,
 };
 use rebound_engine::{Duration, Time};
 
@@ -18,7 +18,7 @@ pub(super) struct ReplicaElectionState {
     pub(super) at: Option<Time>,
     /// The voters that have voted (`failover_auth_count`).
     votes_from: Vec<NodeId>,
-    /// The voters that have refused (`failover_auth_nack_count`, 9.2).
+    /// The voters that have refused (`VOTER_NACKED`, 9.2).
     refusals_from: Vec<NodeId>,
     /// `failover_auth_sent`
     request_sent: bool,
@@ -227,15 +227,26 @@ impl Cluster {
         self.current_epoch += 1;
         self.election.epoch = self.current_epoch;
         self.election.request_sent = true;
-        let best = self.is_best_ranked(self.election.rank, &turn.version.cluster);
+
+        let rules = &turn.version.cluster;
+        let forces_votes = self.is_best_ranked(self.election.rank, rules)
+            && (rules.forces_retried_votes || self.primary_failed_recently(turn));
         let mut packet = self.build_packet(PacketBody::Nothing, turn);
-        packet.force_ack = self.manual.end.is_some() || best;
+        packet.force_ack = self.manual.end.is_some() || forces_votes;
         let message = turn.packets.store(BusKind::FailoverAuthRequest, packet);
         self.broadcast(message, turn);
         self.todo.save_config = true;
         self.todo.update_state = true;
         let epoch = self.election.epoch;
         self.trace(ClusterEvent::ElectionStarted { epoch }, turn);
+    }
+
+    /// Returns whether the primary's FAIL is too young for any voter to have cleared it
+    /// (`clusterFailUndoTime`, 9.1.5, cluster_legacy.c).
+    fn primary_failed_recently(&self, turn: &EventLoopTurn<'_>) -> bool {
+        let undo_time = turn.config.cluster_node_timeout.times(2);
+        let primary = self.myself().replicaof;
+        primary.is_some_and(|primary| turn.now.since(self.node(primary).failed_at) <= undo_time)
     }
 
     /// Abandons the current election, if any. The next `clusterHandleReplicaFailover` schedules
@@ -271,70 +282,50 @@ impl Cluster {
         packet: &Packet,
         turn: &EventLoopTurn<'_>,
     ) {
-        let rules = &turn.version.cluster;
-        let asked = self.election.at.is_some() && self.election.request_sent;
-        let again = match rules.lost_election {
-            LostElectionRule::ByNumbers => false,
-            LostElectionRule::ByVoter => self.election.has_answered(sender),
-        };
-        if self.node(sender).is_voting_primary()
+        let is_awaited = self.awaits_answer_from(sender) || turn.version.cluster.late_votes;
+        if is_awaited
+            && self.node(sender).is_voting_primary()
             && packet.current_epoch >= self.election.epoch
-            && (asked || rules.late_votes)
-            && !again
         {
             self.election.votes_from.push(sender);
             self.todo.handle_failover = true;
         }
     }
 
-    /// Counts a refusal (`clusterProcessFailoverAuthNack`, 9.2). The election restarts if the
-    /// voters that have neither refused nor failed are not a majority.
-    pub(super) fn process_vote_refusal(
-        &mut self,
-        sender: NodeId,
-        epoch: u64,
-        why: VoteRefusal,
-        turn: &mut EventLoopTurn<'_>,
-    ) {
-        let rules = &turn.version.cluster;
-        let counts = self.election.at.is_some()
+    /// Returns whether a request for votes is outstanding, and `voter` has not answered it.
+    fn awaits_answer_from(&self, voter: NodeId) -> bool {
+        self.election.at.is_some()
             && self.election.request_sent
+            && !self.election.has_answered(voter)
+    }
+
+    /// Counts a refusal whose reason the next epoch removes (`clusterProcessFailoverAuthNack`, 9.2.2).
+    pub(super) fn process_vote_refusal(&mut self, sender: NodeId, epoch: u64, why: VoteRefusal) {
+        let counts = self.awaits_answer_from(sender)
             && epoch == self.election.epoch
             && self.node(sender).is_voting_primary()
             && !self.node(sender).is_failed()
-            && match rules.counted_refusals {
-                VoteRefusalCountRule::All => true,
-                VoteRefusalCountRule::Curable => why.is_per_round_reason(),
-            };
-        if !counts {
-            return;
-        }
-        self.election.refusals_from.push(sender);
-        if self.votes_within_reach(rules.lost_election) < self.quorum() {
-            self.reset_election(ElectionReset::Refused, turn);
+            && why.is_per_round_reason();
+        if counts {
+            self.election.refusals_from.push(sender);
+            self.todo.update_state = true;
         }
     }
 
-    /// Returns the highest number of votes that the election can still reach.
-    fn votes_within_reach(&self, rule: LostElectionRule) -> u32 {
-        match rule {
-            LostElectionRule::ByNumbers => {
-                let failed = self
-                    .nodes
-                    .iter()
-                    .filter(|n| n.is_voting_primary() && n.is_failed());
-                let lost = failed.count() + self.election.refusals_from.len();
-                self.size.saturating_sub(lost as u32)
-            }
-            LostElectionRule::ByVoter => {
-                let open = self.other_nodes().filter(|voter| {
-                    let node = self.node(*voter);
-                    node.is_voting_primary()
-                        && !node.is_failed()
-                        && !self.election.has_answered(*voter)
-                });
-                (self.election.votes_from.len() + open.count()) as u32
-            }
+    /// Restarts an election that a voter has refused, if its votes and the voters that can still
+    /// answer are no majority (`clusterFailoverAbortIfQuorumUnreachable`, 9.2.2, cluster_legacy.c).
+    pub(super) fn reset_election_if_lost(&mut self, turn: &mut EventLoopTurn<'_>) {
+        if self.election.refusals_from.is_empty() {
+            return;
+        }
+
+        let open = self.other_nodes().filter(|voter| {
+            let node = self.node(*voter);
+            node.is_voting_primary() && !node.is_failed() && !self.election.has_answered(*voter)
+        });
+        let within_reach = self.election.votes_from.len() + open.count();
+        if (within_reach as u32) < self.quorum() {
+            self.reset_election(ElectionReset::Refused, turn);
         }
     }
 

@@ -36,6 +36,11 @@ fn handshake_timeout(turn: &EventLoopTurn<'_>) -> Duration {
 }
 
 impl Cluster {
+    /// Returns whether `node` is known, and has not announced `cluster-replica-no-failover`.
+    pub(in crate::valkey::server) fn may_fail_over_to(&self, node: NodeId) -> bool {
+        self.node(node).is_known() && !self.node(node).nofailover
+    }
+
     pub(super) fn knows(&self, node: NodeId) -> bool {
         self.node(node).is_known()
     }

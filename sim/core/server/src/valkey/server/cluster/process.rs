@@ -62,7 +62,7 @@ impl Cluster {
             (BusKind::FailoverAuthNack, PacketBody::Refusal(epoch, why)) => {
                 // Versions before 9.2 do not know the message.
                 if turn.version.cluster.refusal_is_told {
-                    self.process_vote_refusal(sender, *epoch, *why, turn);
+                    self.process_vote_refusal(sender, *epoch, *why);
                 }
             }
             (BusKind::MfStart, _) => self.manual_failover_requested(sender, direction, turn),
@@ -234,7 +234,10 @@ impl Cluster {
             self.todo.save_config = true;
             self.todo.update_state = true;
         }
-        if self.node(sender).replicaof != Some(primary) {
+
+        let is_ignored =
+            turn.version.cluster.ignores_replica_cycles && self.replicates_from(primary, sender);
+        if self.node(sender).replicaof != Some(primary) && !is_ignored {
             self.set_replicaof(sender, Some(primary));
             if !turn.version.cluster.sub_replica_waits_for_claim {
                 self.leave_sub_replica(turn);
@@ -242,6 +245,13 @@ impl Cluster {
             self.node_mut(sender).shard = self.node(primary).shard;
             self.todo.save_config = true;
         }
+    }
+
+    /// `clusterReplicaChainReaches` (9.1.5, cluster_legacy.c)
+    fn replicates_from(&self, node: NodeId, source: NodeId) -> bool {
+        let chain = std::iter::successors(Some(node), |node| self.node(*node).replicaof);
+        // A chain from an older table can already have a cycle.
+        chain.take(self.nodes.len()).any(|link| link == source)
     }
 
     /// Returns whether to drop a primary's announcement of its demotion as outdated

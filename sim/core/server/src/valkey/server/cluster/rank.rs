@@ -162,6 +162,7 @@ impl Cluster {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::valkey::Base;
 
     #[test]
     fn delays_are_those_of_the_version() {
@@ -180,20 +181,26 @@ mod tests {
             ]
             .map(|part| part.0 / 1_000_000)
         };
-        assert_eq!(of(&ClusterRules::V8_1, 2), [500, 1_500, 0]);
-        assert_eq!(of(&ClusterRules::V9_0, 2), [66, 198, 500]);
-        assert_eq!(of(&ClusterRules::V9_0, 5), [166, 498, 500]);
-        assert_eq!(of(&ClusterRules::V9_0, 15), [500, 1_500, 500]);
-        assert_eq!(of(&ClusterRules::V9_0, 60), [500, 1_500, 500]);
+        assert_eq!(of(&Base::V8_1.behaviour().cluster, 2), [500, 1_500, 0]);
+        assert_eq!(of(&Base::V9_0.behaviour().cluster, 2), [66, 198, 500]);
+        assert_eq!(of(&Base::V9_0.behaviour().cluster, 5), [166, 498, 500]);
+        assert_eq!(of(&Base::V9_0.behaviour().cluster, 15), [500, 1_500, 500]);
+        assert_eq!(of(&Base::V9_0.behaviour().cluster, 60), [500, 1_500, 500]);
     }
 
     /// Measured: `CLUSTER FAILOVER` with a node timeout of 29 ms crashes 9.0.0, but not 9.1.2.
     #[test]
     fn a_tiny_node_timeout_kills_only_9_0() {
         let tiny = Duration::millis(29);
-        assert_eq!(ElectionDelayTerms::new(&ClusterRules::V9_0, tiny), None);
-        assert!(ElectionDelayTerms::new(&ClusterRules::V9_0, Duration::millis(30)).is_some());
-        assert!(ElectionDelayTerms::new(&ClusterRules::V9_1, tiny).is_some());
-        assert!(ElectionDelayTerms::new(&ClusterRules::V8_1, tiny).is_some());
+        assert_eq!(
+            ElectionDelayTerms::new(&Base::V9_0.behaviour().cluster, tiny),
+            None
+        );
+        assert!(
+            ElectionDelayTerms::new(&Base::V9_0.behaviour().cluster, Duration::millis(30))
+                .is_some()
+        );
+        assert!(ElectionDelayTerms::new(&Base::V9_1.behaviour().cluster, tiny).is_some());
+        assert!(ElectionDelayTerms::new(&Base::V8_1.behaviour().cluster, tiny).is_some());
     }
 }

@@ -46,6 +46,7 @@ impl Cluster {
             state = ClusterHealth::InMinority;
             self.in_minority_at = Some(now);
         }
+        self.reset_election_if_lost(turn);
 
         // Only a change between up and down counts, not a change of the reason.
         if (state == ClusterHealth::Ok) == (self.state == ClusterHealth::Ok) {

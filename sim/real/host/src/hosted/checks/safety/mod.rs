@@ -337,7 +337,7 @@ impl SafetyRuleMonitor {
         // A server that could not save, or has lost its volume, has made promises that it cannot keep.
         let has_saved = !old.context.cannot_save && old.incarnation == new.incarnation;
         match server.id {
-            InstanceId::Node(_) if self.plan.cluster.is_none() => {}
+            InstanceId::Node(_) if self.plan.cluster.is_none() || !self.plan.uses_gossip() => {}
             InstanceId::Node(_) => {
                 new.file = directory.join("nodes.conf");
                 new.file_text = fs::read_to_string(&new.file).unwrap_or_default();
@@ -378,6 +378,10 @@ impl SafetyRuleMonitor {
                 let nodes = NodeAddressMap::new(&self.plan, &new.file_text);
                 new.sentinel =
                     SentinelRules::new(&new.file_text, nodes, promises, &mut new.context);
+                if let Some(rules) = &mut new.sentinel {
+                    let release = server.binary.build.nearest_model().sentinel;
+                    rules.may_ignore_relayed_hellos = release.distrusts_relayed_hellos;
+                }
             }
         }
 
@@ -554,7 +558,9 @@ impl SafetyRuleMonitor {
         if let Some(resyncs) = &mut watched.resyncs {
             resyncs.on_status(status);
         }
-        if let Some(change) = watched.log_coverage.unlogged_change_in_status(node, status) {
+        // Only the checks of gossip read the log of a cluster.
+        let unlogged = watched.log_coverage.unlogged_change_in_status(node, status);
+        if let Some(change) = unlogged.filter(|_| self.plan.uses_gossip()) {
             warn_of_unlogged(servers, usize::from(node.0), change);
         }
     }

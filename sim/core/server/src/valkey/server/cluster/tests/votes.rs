@@ -41,6 +41,7 @@ fn refuses(node: &mut TestNode, voter: NodeId, why: VoteRefusal) {
     let epoch = node.cluster.current_epoch;
     let packet = node.packet_from(voter, PacketBody::Refusal(epoch, why));
     node.receive_as(BusKind::FailoverAuthNack, packet);
+    node.turn(Cluster::update_state);
 }
 
 fn gives_up(node: &TestNode) -> bool {
@@ -56,36 +57,38 @@ fn gives_up(node: &TestNode) -> bool {
 /// Issue 4626: of seven voters, A has failed and C fails after replying. Four votes are still
 /// possible.
 #[test]
-fn a_voter_that_fails_after_replying_is_subtracted_twice_in_9_2() {
-    for (version, wrong) in [("9.2", true), ("9.2+answers-by-voter", false)] {
-        let mut node = candidate(version);
-        refuses(&mut node, C, VoteRefusal::AlreadyVoted);
-        node.turn(|cluster, turn| cluster.process_fail(C, turn));
-        refuses(&mut node, D, VoteRefusal::AlreadyVoted);
-        assert_eq!(gives_up(&node), wrong, "{version}: refused");
-        refuses(&mut node, E, VoteRefusal::AlreadyVoted);
-        assert!(gives_up(&node), "{version}: it is lost now");
+fn a_voter_that_fails_after_replying_counts_once() {
+    let mut node = candidate("9.2");
+    refuses(&mut node, C, VoteRefusal::AlreadyVoted);
+    node.turn(|cluster, turn| cluster.process_fail(C, turn));
+    refuses(&mut node, D, VoteRefusal::AlreadyVoted);
+    assert!(!gives_up(&node));
+    refuses(&mut node, E, VoteRefusal::AlreadyVoted);
+    assert!(gives_up(&node));
 
-        let mut node = candidate(version);
-        let epoch = node.cluster.current_epoch;
-        votes(&mut node, C, epoch);
-        node.turn(|cluster, turn| cluster.process_fail(C, turn));
-        refuses(&mut node, D, VoteRefusal::AlreadyVoted);
-        refuses(&mut node, E, VoteRefusal::AlreadyVoted);
-        assert_eq!(gives_up(&node), wrong, "{version}: voted");
-    }
+    let mut node = candidate("9.2");
+    let epoch = node.cluster.current_epoch;
+    votes(&mut node, C, epoch);
+    node.turn(|cluster, turn| cluster.process_fail(C, turn));
+    refuses(&mut node, D, VoteRefusal::AlreadyVoted);
+    refuses(&mut node, E, VoteRefusal::AlreadyVoted);
+    assert!(!gives_up(&node));
+
+    // The failure of a voter that has not answered decides it.
+    node.turn(|cluster, turn| cluster.process_fail(VOTERS[VOTERS.len() - 1], turn));
+    node.turn(Cluster::update_state);
+    assert!(gives_up(&node));
 }
 
-/// PR 4700: all voters refuse for a reason that also holds in the next epoch.
+/// PR 4700
 #[test]
-fn refusals_that_a_new_epoch_does_not_change_count_in_9_2() {
+fn only_refusals_that_a_new_epoch_can_change_count() {
     for (why, version, counts) in [
-        (VoteRefusal::JustStarted, "9.2", true),
-        (VoteRefusal::PrimaryIsUp, "9.2", true),
-        (VoteRefusal::JustStarted, "9.2+curable-refusals", false),
-        (VoteRefusal::PrimaryIsUp, "9.2+curable-refusals", false),
-        (VoteRefusal::AlreadyVoted, "9.2+curable-refusals", true),
-        (VoteRefusal::OldSlots, "9.2+curable-refusals", true),
+        (VoteRefusal::AlreadyVoted, "9.1", false),
+        (VoteRefusal::JustStarted, "9.2", false),
+        (VoteRefusal::PrimaryIsUp, "9.2", false),
+        (VoteRefusal::AlreadyVoted, "9.2", true),
+        (VoteRefusal::OldSlots, "9.2", true),
     ] {
         let mut node = candidate(version);
         for voter in VOTERS {
@@ -99,15 +102,13 @@ fn refusals_that_a_new_epoch_does_not_change_count_in_9_2() {
 /// election arrive before the second request, and suffice to win it. Versions before 8.0.5 never
 /// restart an election.
 #[test]
-fn late_votes_win_the_next_election_in_every_version() {
+fn late_votes_win_the_next_election_before_9_2() {
     for (version, wins) in [
         ("8.0.9", true),
         ("8.1", true),
         ("9.0", true),
         ("9.1", true),
-        ("9.2", true),
-        ("8.1+no-late-votes", false),
-        ("9.2+no-late-votes", false),
+        ("9.2", false),
     ] {
         let mut node = candidate(version);
         let epoch = node.cluster.current_epoch;

@@ -26,7 +26,13 @@ pub(super) struct ConfigurationState {
 }
 
 impl SentinelRules {
-    pub(super) fn read_hello(&mut self, hello: &ParsedSentinelHello, context: &mut RuleContext) {
+    /// Handles a hello. If it `is_binding`, the Sentinel must adopt a newer configuration from it.
+    pub(super) fn read_hello(
+        &mut self,
+        hello: &ParsedSentinelHello,
+        is_binding: bool,
+        context: &mut RuleContext,
+    ) {
         if hello.service != self.saved.service || hello.sender == self.saved.id {
             return;
         }
@@ -41,7 +47,8 @@ impl SentinelRules {
             .unwrap_or(0);
         let known_epoch = known_epoch.max(self.saved.config_epoch);
         // Until its own failover ends, it compares announcements with the old primary.
-        if hello.config_epoch > known_epoch
+        if is_binding
+            && hello.config_epoch > known_epoch
             && state.promoted_replica.is_none()
             && !context.cannot_save
             && state.outdated_in.insert(state.iteration)

@@ -36,6 +36,8 @@ impl ParsedSentinelHello {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum SentinelLinkMessage {
     Hello(ParsedSentinelHello),
+    /// A hello that a node has passed on to its subscribers.
+    RelayedHello(ParsedSentinelHello),
     /// `SENTINEL IS-MASTER-DOWN-BY-ADDR`, with the candidate or `*`, and the epoch.
     Question(String, u64),
     /// The reply to that, with the vote if it has one.
@@ -148,7 +150,7 @@ impl SentinelLinkDecoder {
             && kind == b"message"
         {
             return ParsedSentinelHello::parse(&payload.text()?, nodes)
-                .map(SentinelLinkMessage::Hello);
+                .map(SentinelLinkMessage::RelayedHello);
         }
 
         match self.awaited.pop_front()? {

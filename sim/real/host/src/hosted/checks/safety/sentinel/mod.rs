@@ -49,6 +49,8 @@ pub(super) struct SentinelRules {
     instances: MonitoredInstanceState,
     election: LeaderElectionState,
     configuration: ConfigurationState,
+    /// True if its release need not adopt a configuration that only a node has relayed (PR 5826).
+    pub(super) may_ignore_relayed_hellos: bool,
     /// True if its last log line was `+switch-master`.
     is_switching: bool,
     /// True if the rules have lost track of the Sentinel, and judge nothing more.
@@ -72,6 +74,7 @@ impl SentinelRules {
             instances: MonitoredInstanceState::default(),
             election: LeaderElectionState::new(saved.current_epoch),
             configuration: ConfigurationState::default(),
+            may_ignore_relayed_hellos: false,
             is_switching: false,
             is_lost: false,
             saved,
@@ -113,7 +116,10 @@ impl SentinelRules {
         let (dialed, messages) = self.decode(socket, bytes, false);
         for message in messages {
             match (message, dialed) {
-                (SentinelLinkMessage::Hello(hello), _) => self.read_hello(&hello, context),
+                (SentinelLinkMessage::Hello(hello), _) => self.read_hello(&hello, true, context),
+                (SentinelLinkMessage::RelayedHello(hello), _) => {
+                    self.read_hello(&hello, !self.may_ignore_relayed_hellos, context);
+                }
                 (SentinelLinkMessage::Question(candidate, epoch), _) => {
                     self.election.read_question(candidate, epoch);
                 }

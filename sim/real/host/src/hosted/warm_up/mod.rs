@@ -8,6 +8,8 @@
 //! If passwords, ACL rules or renamed commands keep replicas from synchronizing, the scenario begins
 //! in that state.
 
+mod formation;
+
 use std::collections::{BTreeMap, VecDeque};
 
 use rebound_engine::{Duration, Time};
@@ -83,6 +85,10 @@ pub(super) fn run(
         warm_up.start(0..plan.nodes.len(), spread)?;
     }
 
+    if plan.cluster_protocol().is_some() {
+        warm_up.form_cluster()?;
+        started_at = warm_up.context.now;
+    }
     warm_up.await_replication(started_at)?;
     warm_up.feed_streams()?;
     // `CLUSTER SLOTS` lists a replica only once gossip has brought its offset, which takes up to
