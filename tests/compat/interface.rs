@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -148,8 +149,11 @@ fn versions_remedies_and_libraries_keep_their_names() {
     let release = Release::newest();
     let mut breaks = Vec::new();
     for lost in offered(&release).names.difference(&names(&release)) {
-        let (_kind, name) = lost.split_once(' ').expect("a kind and a name");
-        breaks.push(Break::of(name, format!("{lost} is gone")));
+        let (kind, name) = lost.split_once(' ').expect("a kind and a name");
+        let is_accepted = kind == "behaviours" && Behaviour::named(name).is_some();
+        if !is_accepted {
+            breaks.push(Break::of(name, format!("{lost} is gone")));
+        }
     }
     assert_announced(&release, breaks);
 }

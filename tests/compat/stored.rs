@@ -246,7 +246,7 @@ fn a_saved_deployment_gives_a_drill_with_its_version_and_settings() {
         assert_eq!(drill["nodes"].as_array().map(Vec::len), Some(1), "{drill}");
         // The server has no save points, so its restart loses the data.
         let run = release.report("run saved.json --no-advice", 1);
-        assert_eq!(run["behaviour"], "9.1");
+        assert_eq!(run["behaviour"], "9.1.0");
         assert!(run["writes"]["lost"].as_u64() > Some(0), "{run}");
     }
 }

@@ -196,7 +196,7 @@ fn mistakes_get_one_message_each() {
         (&["compare", CLEAN, "--seeds", "5..0"], "did you mean 0..5?"),
         (
             &["compare", CLEAN, "--seeds", "0..10000000"],
-            "20000000 runs",
+            "30000000 runs",
         ),
         (
             &[

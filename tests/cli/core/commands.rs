@@ -257,7 +257,7 @@ fn a_remedy_or_a_named_variant_opens_with_its_cures_costs_and_leftovers() {
 fn a_combination_has_one_name() {
     let lab = Lab::new();
     let canonical = "8.0.1+target-holds+idempotent-promotion";
-    let written = "8.0+idempotent-promotion+target-holds";
+    let written = "v8.0.1+idempotent-promotion+target-holds";
     let detail = lab.run(&["versions", written]).stdout;
     assert!(detail.starts_with(canonical), "{detail}");
     for part in [
@@ -329,7 +329,7 @@ fn versions_are_those_of_the_model() {
         assert!(clusters.contains(&format!("\n{name} (on ")), "{clusters}");
     }
     // In cluster mode each version from 8.0.1 on has rules of its own.
-    for (name, delay) in [("8.0.1", "0.5-1 s"), ("9.0", "T/30 (*)"), ("9.2", "T/30")] {
+    for (name, delay) in [("8.0.1", "0.5-1 s"), ("9.2.2", "T/30")] {
         let index = names.iter().position(|known| *known == name);
         let rules = &list["behaviours"][index.expect("a name")]["cluster"];
         assert_eq!(rules["election delay"], delay, "{name}");
@@ -347,9 +347,9 @@ fn versions_are_those_of_the_model() {
         ("7.2.7", "-", "-", "demotion"),
         ("8.0.0-rc1", "redirect", "leave", "demotion"),
         ("8.0.1", "postpone", "spoil", "demotion"),
-        ("8.1", "postpone", "spoil", "demotion"),
-        ("9.0", "postpone", "spoil", "redirect"),
-        ("9.1", "postpone", "spoil", "redirect"),
+        ("8.1.13", "postpone", "spoil", "demotion"),
+        ("9.0.9", "postpone", "spoil", "redirect"),
+        ("9.1.5", "postpone", "spoil", "redirect"),
         ("state-check", "go on", "leave", "demotion"),
         ("pause-first", "redirect", "leave", "demotion"),
         ("combined", "go on", "leave", "demotion"),

@@ -61,7 +61,7 @@ fn a_single_version_is_measured() {
     let [column] = &columns.expect("columns")[..] else {
         panic!("{columns:?}");
     };
-    assert_eq!(column["behaviour"], "8.1");
+    assert_eq!(column["behaviour"], "8.1.3");
     assert_eq!(column["against_first"], Value::Null);
 }
 
@@ -100,12 +100,12 @@ fn the_default_rows_suit_the_version_of_the_scenario() {
     for (version, expected) in [
         (
             "8.0.0-rc1",
-            "8.0.0-rc1,state-check,pause-first,combined,merged,9.1",
+            "8.0.0-rc1,state-check,pause-first,combined,merged,9.2.2",
         ),
-        ("7.2", "7.2.7,9.1"),
-        ("9.1", "9.1,9.1+epoch-redirect,9.1+bounce-guard"),
+        ("7.2", "7.2.17,9.2.2"),
+        ("9.2", "9.2.2,9.2.2+epoch-redirect,9.2.2+bounce-guard"),
         // Without a cluster, the newest Redis has the same rules.
-        ("redis-7.4", "redis-7.4,9.1"),
+        ("redis-7.4", "redis-7.4,9.2.2"),
     ] {
         assert_eq!(rows(&lab, &[&write_swap(&lab, version)]), expected);
     }
@@ -118,7 +118,7 @@ fn the_default_rows_repeat_no_version() {
     let release = write_swap(&lab, "8.0.1");
     assert_eq!(
         rows(&lab, &[&candidate, &release]),
-        "8.0.0-rc1,8.0.1,state-check,pause-first,combined,9.1"
+        "8.0.0-rc1,8.0.1,state-check,pause-first,combined,9.2.2,8.0.14"
     );
 }
 

@@ -255,8 +255,8 @@ phases: {faults_until: 1s, load_until: 1s}",
     assert_eq!(
         own["processes"],
         json!([
-            {"process": "a", "version": "8.1", "source": "node"},
-            {"process": "b", "version": "9.1", "source": "restart"},
+            {"process": "a", "version": "8.1.13", "source": "node"},
+            {"process": "b", "version": "9.1.5", "source": "restart"},
             sentinels,
         ])
     );

@@ -159,7 +159,10 @@ fn a_crowded_report_has_its_trace_hash_and_the_command_that_keeps_it() {
 fn the_fix_changes_the_clients_that_were_harmed() {
     let (_, report) = Lab::empty().json(&["run", &input("fix-not-tried")]);
     let overrides = &report["fix"]["change"]["overrides"];
-    assert_eq!(*overrides, serde_json::json!(["app:preset=sentinel-aware"]));
+    assert_eq!(
+        *overrides,
+        serde_json::json!(["app:preset=valkey-swift-sentinel"])
+    );
     assert_eq!(report["fix"]["status"], "confirmed");
 }
 

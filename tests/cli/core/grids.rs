@@ -63,7 +63,7 @@ fn a_rule_competes_only_with_the_rules_for_the_same_library_and_version() {
     let alone = "compare s.yaml --vary rule=none,refuse --set library=warm --seeds 0..10 --jobs 1";
     let alone = report(&lab, alone);
     for (in_grid, alone) in rows(&grid)[4..6].iter().zip(rows(&alone)) {
-        assert_eq!(in_grid["standing"]["case"], "library=warm version=9.1");
+        assert_eq!(in_grid["standing"]["case"], "library=warm version=9.1.5");
         for field in ["/groups", "/against_first", "/standing/beaten_by"] {
             assert_eq!(in_grid.pointer(field), alone.pointer(field), "{field}");
         }
@@ -143,7 +143,7 @@ fn the_risk_of_stale_reads_depends_on_the_library_and_the_version() {
         .filter(|row| row["allows_stale_reads"] == true);
     let labels: Vec<&str> = risky.filter_map(|row| row["label"].as_str()).collect();
     assert_eq!(labels.len(), 3, "{labels:?}");
-    assert!(labels.contains(&"rule=none library=no-capa version=9.1"));
+    assert!(labels.contains(&"rule=none library=no-capa version=9.1.5"));
 
     let note = format!(
         "possible under {}: the demoted primary answers reads. These runs could not rule them out.",

@@ -51,7 +51,7 @@ fn the_table_has_what_each_group_suffers_in_its_runs() {
     );
     assert_valid(&lab, "compare", &report);
 
-    for version in ["8.0.0-rc1", "state-check", "9.1"] {
+    for version in ["8.0.0-rc1", "state-check", "9.1.5"] {
         let run = json_of(
             &lab,
             &format!("run kinds.yaml --seed 3 --version {version} --no-advice"),
@@ -82,7 +82,7 @@ fn the_table_has_what_each_group_suffers_in_its_runs() {
         group(&report, "state-check", "blocked")["errors"]["UNBLOCKED"],
         5
     );
-    assert_eq!(group(&report, "9.1", "blocked")["errors"], json!({}));
+    assert_eq!(group(&report, "9.1.5", "blocked")["errors"], json!({}));
 }
 
 #[test]

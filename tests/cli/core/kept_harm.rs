@@ -92,7 +92,7 @@ fn a_grown_harm_fails_with_both_figures_in_every_output() {
     assert_eq!(
         report["harm_changes"],
         json!([{
-            "scenario": "scenarios/s.yaml", "behaviour": "9.1", "seed": "1", "harm": "bounces",
+            "scenario": "scenarios/s.yaml", "behaviour": "9.1.5", "seed": "1", "harm": "bounces",
             "trend": "grown", "before": before, "after": after, "is_confirmed": true
         }])
     );

@@ -25,7 +25,7 @@ fn has(report: &Value, check: &str) -> bool {
 
 #[test]
 fn the_servers_run_the_newest_release() {
-    assert_eq!(run(&lab(&[PAIR]), &[]).1["behaviour"], "9.1");
+    assert_eq!(run(&lab(&[PAIR]), &[]).1["behaviour"], "9.2.2");
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn a_saved_scenario_spells_out_its_defaults() {
     let (_, report) = lab.json(&["shrink", "s.yaml", "--version", "8.1"]);
 
     let saved = &report["shrunk"];
-    assert_eq!(saved["version"], "8.1");
+    assert_eq!(saved["version"], "8.1.13");
     assert_eq!(saved["config"]["save"], "3600 1 300 100 60 10000");
     assert!(saved["phases"]["load_until"].is_string(), "{saved}");
     for group in saved["clients"].as_array().into_iter().flatten() {

@@ -193,7 +193,7 @@ fn each_claim_about_a_remedy_holds() {
 }
 
 /// Returns the measures that are clearly worse in the row `with`, of so many `seeds`.
-fn regressions<'a>(lab: &Lab, without: &Value, with: &'a Value, seeds: u32) -> Vec<Measure<'a>> {
+fn regressions<'a>(without: &Value, with: &'a Value, seeds: u32) -> Vec<Measure<'a>> {
     let checks = with["findings"].as_object().unwrap().keys();
     // The waits have their own figures, and this check is silent beside a worse finding.
     let checks = checks.filter(|check| *check != "long-outage");
@@ -201,8 +201,8 @@ fn regressions<'a>(lab: &Lab, without: &Value, with: &'a Value, seeds: u32) -> V
     let mut measures: Vec<Measure> = checks.map(|check| Check(check)).collect();
     measures.extend([FAILED, READ_WAIT, WRITE_WAIT]);
     measures.retain(|measured| {
-        let before = measure(lab, "", without, *measured);
-        let after = measure(lab, "", with, *measured);
+        let before = measure(without, *measured);
+        let after = measure(with, *measured);
         match *measured {
             Check(_) => before == 0.0 && after == f64::from(seeds),
             FAILED => after > 2.0 * before + 10.0,
@@ -265,7 +265,7 @@ fn no_remedy_has_a_cost_that_its_description_omits() {
 
             for (remedy, row) in fitting.into_iter().zip(&rows[1..]) {
                 compared.insert(remedy);
-                for worse in regressions(&lab, &rows[0], row, SEEDS) {
+                for worse in regressions(&rows[0], row, SEEDS) {
                     if !COSTS
                         .iter()
                         .any(|claim| claim.0 == remedy && claim.3 == worse)

@@ -117,7 +117,7 @@ fn names_stay_text_in_diagrams_tables_and_file_names() {
         "{mermaid}"
     );
     let compare = "compare own/s --seeds 1 --version v8.0.1,latest --table";
-    let cell = format!("\n\"'{}\",9.1,", NAME.replace('"', "\"\""));
+    let cell = format!("\n\"'{}\",9.2.2,", NAME.replace('"', "\"\""));
     assert!(output(&format!("{compare} csv")).contains(&cell));
     assert!(output(&format!("{compare} markdown")).contains("=a &lt;b&gt;&amp;"));
     output("report own/s");
@@ -195,8 +195,9 @@ fn a_release_that_is_newer_than_the_model_runs_as_the_nearest_with_a_warning() {
     for (arguments, nearest) in [
         ("run s.yaml --version 8.10.3", "redis-8.8"),
         ("run new.yaml", "redis-8.8"),
-        ("sweep s.yaml --seeds 0..1 --version valkey:10.0", "9.2"),
-        ("compare s.yaml --seeds 0..1 --versions 9.1,9.4.1", "9.2"),
+        ("sweep s.yaml --seeds 0..1 --version valkey:10.0", "9.2.2"),
+        ("run s.yaml --version 9.1.99", "9.1.5"),
+        ("compare s.yaml --seeds 0..1 --versions 9.1,9.4.1", "9.2.2"),
     ] {
         let ended = lab.shell(&format!("rebound {arguments}"));
         let words: Vec<&str> = ended.stdout.split_whitespace().collect();

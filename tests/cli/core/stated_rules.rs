@@ -258,7 +258,8 @@ fn the_warnings_about_a_rule_name_its_announcement_and_no_real_server() {
     let lab = pair(json!({}));
     let text = |rule: &str| {
         let options = format!("--set 'mix={{\"multi\": 1}}' --set 'rule={rule}'");
-        rebound(&lab, &format!("run pair.json --no-advice {options}")).1
+        let run = "run pair.json --version 9.1.1 --no-advice";
+        rebound(&lab, &format!("{run} {options}")).1
     };
 
     assert!(text("none").contains("Confirm it with --server"));

@@ -96,11 +96,11 @@ fn the_steps_of_a_finding_are_those_of_its_own_shard() {
             "scenario",
         ])
         .stdout;
-    assert!(text.contains("The shard of `c` had no primary"), "{text}");
+    assert!(text.contains("The shard of `b` had no primary"), "{text}");
     let steps = text
         .lines()
         .find(|line| line.contains("with only this step"));
-    assert!(steps.unwrap().contains("`crash c`"), "{text}");
+    assert!(steps.unwrap().contains("`crash b`"), "{text}");
 }
 
 #[test]

@@ -107,7 +107,7 @@ fn a_rejected_failover_is_inconclusive_and_quotes_the_error() {
     assert_says(
         &compared.stdout,
         14,
-        &["inconclusive under 8.1, 9.0", error],
+        &["inconclusive under 8.1.13, 9.0.9", error],
     );
 }
 
@@ -264,19 +264,19 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
     }
     let lab = lab_with(&case("no-version"));
     for arguments in [
-        &["run", FILE, "--version", "8.0.7"][..],
-        &["sweep", FILE, "--seeds", "0..1", "--version", "8.0.7"],
+        &["run", FILE, "--version", "7.0.4"][..],
+        &["sweep", FILE, "--seeds", "0..1", "--version", "7.0.4"],
         &[
             "compare",
             FILE,
             "--seeds",
             "0..1",
             "--versions",
-            "8.0.7,9.0",
+            "7.0.4,9.0",
         ],
     ] {
         let text = lab.run(arguments).stdout;
-        assert_says(&text, usize::MAX, &["8.0.7 is simulated as 8.0.9"]);
+        assert_says(&text, usize::MAX, &["7.0.4 is simulated as 7.0"]);
     }
     for version in each_in_ci(2, ["8.1.3", "7.2", "8.0.0-rc1", "merged"]) {
         let text = lab.run(&["run", FILE, "--version", version]).stdout;
@@ -519,9 +519,10 @@ fn a_sentinel_that_names_a_replica_to_the_end_is_flagged() {
 fn a_step_that_crashes_real_servers_makes_any_scenario_inconclusive() {
     let lab = Lab::empty();
     for (commands, version, expected) in [
-        ("MULTI, CLUSTER SETSLOT 0 STABLE, EXEC", "9.1", 3),
+        ("MULTI, CLUSTER SETSLOT 0 STABLE, EXEC", "9.1.4", 3),
+        ("MULTI, CLUSTER SETSLOT 0 STABLE, EXEC", "9.1.5", 0),
         ("MULTI, CLUSTER SETSLOT 0 STABLE, EXEC", "7.2.7", 0),
-        ("MULTI, EXEC, CLUSTER SETSLOT 0 STABLE", "9.1", 0),
+        ("MULTI, EXEC, CLUSTER SETSLOT 0 STABLE", "9.1.4", 0),
     ] {
         let scenario = format!(
             "{{name: s, cluster: {{}}, nodes: [{{name: a}}, {{name: a2, replica_of: a}}], \

@@ -137,8 +137,8 @@ fn a_comparison_calls_no_finding_gone_that_a_worse_harm_has_replaced() {
 fn a_run_whose_failover_never_happened_clears_no_version_and_blames_no_step() {
     let lab = lab();
     let bisected = text(&lab, "bisect upgrade.yaml --seed 1", 1);
-    assert!(bisected.contains("9.1 not judged"), "{bisected}");
-    assert!(!bisected.contains("9.0 (not affected)"), "{bisected}");
+    assert!(bisected.contains("9.1.5 not judged"), "{bisected}");
+    assert!(!bisected.contains("9.0.9 (not affected)"), "{bisected}");
 
     let compared = text(&lab, "compare upgrade.yaml --seeds 6 --versions 8.0,9.1", 0);
     assert!(!compared.contains("shorter"), "{compared}");

@@ -10,6 +10,7 @@ mod harms;
 mod healthy;
 mod isolated_server;
 mod orchestration;
+mod patches;
 mod phases;
 #[path = "../../../../tests/sampling/mod.rs"]
 mod sampling;

@@ -89,8 +89,9 @@ mod tests {
             (&of_8_0, false, (8, 0)),
             (&format!("{of_8_0} hpexpiretime"), false, (8, 0)),
             (&of_9_0, false, (9, 0)),
+            (&format!("{of_9_0} io-threads-always-active"), false, (9, 1)),
             (
-                &format!("{of_9_0} io-threads-always-active"),
+                &format!("{of_9_0} io-threads-always-active cluster-replica-priority"),
                 false,
                 DEVELOPMENT,
             ),

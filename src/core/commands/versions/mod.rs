@@ -156,7 +156,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let name = arguments.name.as_ref().or(arguments.version.as_ref());
     let (chosen, remedies) = match name {
         Some(name) => find(name)?,
-        None => (versions().iter().collect(), Remedy::ALL.to_vec()),
+        None => {
+            let all = versions().iter().chain(releases());
+            let all = all.unique_by(|version| version.name);
+            (all.collect(), Remedy::ALL.to_vec())
+        }
     };
 
     let report = VersionList {
@@ -168,7 +172,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         [only] => render_detail(out, only),
         [] => remedies::text(out, &remedies),
         _ if out.verbose() => {
-            render_table(out, &chosen) + "\nRemedies:\n\n" + &remedies::text(out, &remedies)
+            let main = versions().iter().collect_vec();
+            render_table(out, &main) + "\nRemedies:\n\n" + &remedies::text(out, &remedies)
         }
         _ => render_list(),
     })?;

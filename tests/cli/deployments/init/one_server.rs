@@ -40,7 +40,9 @@ const WITH_SENTINEL: &[(&str, Harms)] = &[
     ("requirepass other", Both),
     ("masteruser nobody", Both),
     ("user app on >other ~* +@all", Primary),
+    ("role writer ~* +@all", Both),
     ("maxclients 100", Replica),
+    ("maxclients-reserved 10", Both),
     ("databases 4", Replica),
     ("loadmodule /opt/rejson.so", Primary),
     ("min-replicas-to-write 3", Both),
@@ -100,7 +102,8 @@ const IN_CLUSTER: &[(&str, Harms)] = &[
 ];
 
 /// The changes that are harmful only if all servers have a further line.
-const WITH_SHARED_LINE: [(&str, &str); 4] = [
+const WITH_SHARED_LINE: [(&str, &str); 5] = [
+    ("priority-subnets 10.0.0.0/8", "maxclients-reserved 10"),
     ("save ''", "appendonly no"),
     ("tls-auth-clients no", "tls-port 6380"),
     ("tls-auth-clients-user CN", "tls-port 6380"),

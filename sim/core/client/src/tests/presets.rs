@@ -272,8 +272,9 @@ fn clusters_have_presets_of_their_own() {
     let go = cluster("valkey-go-cluster");
     assert_eq!(
         (go.on_moved, go.on_trouble, go.moved_corrects),
-        (second, second, false)
+        (second, second, true)
     );
+    assert!(!cluster("valkey-go-1.0.80-cluster").moved_corrects);
     assert_eq!(policy_of("valkey-go-cluster").max_redirects, None);
     assert_eq!(
         cluster("jedis-cluster").ask,

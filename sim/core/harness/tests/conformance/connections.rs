@@ -19,7 +19,10 @@ const BLPOP: Command = Command::BlPop {
 };
 
 /// The versions that accept `CLIENT UNBLOCK` for a postponed client.
-const PANICKING: [&str; 3] = ["7.2.7", "8.0.0-rc1", "8.0.1"];
+const PANICKING: [&str; 6] = ["7.2.7", "7.2.9", "8.0.0-rc1", "8.0.1", "8.0.4", "8.1.1"];
+
+/// The patches with PR 2117, each after the one before it.
+const AROUND_THE_FIX: [&str; 6] = ["7.2.9", "7.2.10", "8.0.4", "8.0.5", "8.1.1", "8.1.2"];
 
 fn redirected(reply: Option<Reply>) -> bool {
     matches!(reply, Some(Reply::Redirect(Redirect { to, .. })) if to == AddressBook::of(A))
@@ -38,7 +41,7 @@ fn postponed(version: &str) -> (Harness, rebound_harness::ClientHandle, u32) {
 /// C36.
 #[test]
 fn c36_client_unblock_with_error_drops_a_postponed_command_up_to_8_0() {
-    for version in ALL {
+    for version in ALL.into_iter().chain(AROUND_THE_FIX) {
         let (mut harness, client, id) = postponed(version);
         let admin = harness.connect(A);
         let reply = harness.ask(admin, Command::ClientUnblock(id, ClientUnblockMode::Error));
@@ -61,7 +64,7 @@ fn c36_client_unblock_with_error_drops_a_postponed_command_up_to_8_0() {
 /// C37.
 #[test]
 fn c37_client_unblock_of_a_postponed_client_ends_the_process_up_to_8_0() {
-    for version in ALL {
+    for version in ALL.into_iter().chain(AROUND_THE_FIX) {
         let (mut harness, client, id) = postponed(version);
         let admin = harness.connect(A);
         let reply = harness.ask(

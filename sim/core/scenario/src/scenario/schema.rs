@@ -20,8 +20,7 @@ pub fn schema() -> Value {
     let number = r"(v?[0-9]+(\.[0-9]+){0,2}|latest)";
     let pattern = format!(r"^({product}[ :_-]?)?{number}(-[a-z0-9.-]+)?(\+[a-z+-]+)?$");
     let version = json!({"type": ["string", "number"], "pattern": pattern});
-    add_alternative(&mut types["Behaviour"], version.clone());
-    add_alternative(&mut types["Release"], version);
+    add_alternative(&mut types["Behaviour"], version);
     for section in ["SentinelSection", "SentinelInstanceSection"] {
         for (setting, field, _) in SENTINEL_SETTINGS {
             add_alias(&mut types[section], field, setting);

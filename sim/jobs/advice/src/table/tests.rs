@@ -193,7 +193,7 @@ fn only_the_harmed_clients_are_changed() {
         changes.iter().flat_map(Change::overrides).collect_vec()
     };
 
-    assert_eq!(overrides_for(0), ["app:preset=sentinel-aware"]);
+    assert_eq!(overrides_for(0), ["app:preset=valkey-swift-sentinel"]);
     assert_eq!(overrides_for(1), ["other:preset=go-redis-sentinel-recipe"]);
 }
 
@@ -405,7 +405,7 @@ fn a_proposal_is_added_to_the_version_that_lacks_it_if_the_scenario_uses_its_com
 
     assert_eq!(
         proposed("9.1", "FAILOVER"),
-        ["9.1+idempotent-promotion", "9.1+checked-promotion"]
+        ["9.1.5+idempotent-promotion", "9.1.5+checked-promotion"]
     );
     assert_eq!(
         proposed("9.1+idempotent-promotion", "FAILOVER"),

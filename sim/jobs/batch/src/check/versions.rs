@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use derive_more::Display;
 use rebound_sim::scenario::{shell_path, shell_word};
-use rebound_sim::valkey::with_patch;
+use rebound_sim::valkey::{Behaviour, with_patch};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -75,7 +75,7 @@ fn warning(
     }
 
     // The difference is deliberate if it was there when the seed was kept, or if the scenario has
-    // an expectation about that version.
+    // an expectation about that version or its line.
     let was_chosen = entry.scenario_version.as_deref().is_some_and(|chosen| {
         chosen == plan.version.name || Some(chosen) == plan.document.version_name()
     });
@@ -83,7 +83,10 @@ fn warning(
         .expect
         .iter()
         .flat_map(|expectation| &expectation.versions);
-    if was_chosen || expected.any(|version| version.name == kept.name) {
+    let is_its_line = |version: &Behaviour| {
+        version.release == kept.newest_patch().release && version.remedies == kept.remedies
+    };
+    if was_chosen || expected.any(|version| version.name == kept.name || is_its_line(version)) {
         return None;
     }
 

@@ -2,6 +2,9 @@
 #include <stdio.h>
 #include <sys/epoll.h>
 
+// The guest takes a program that exports this function for a server.
+void aeMain(void) {}
+
 int main(void) {
     int outer = epoll_create1(0), inner = epoll_create1(0);
     struct epoll_event event = {.events = EPOLLIN};

@@ -6,10 +6,7 @@
 use itertools::Itertools;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::Workload;
-use rebound_sim::scenario::{
-    Action, ActionKind, Plan, SentinelAction, StepTiming, is_access_setting,
-};
-use rebound_sim::sentinel::{FailoverMode, SentinelCommand};
+use rebound_sim::scenario::{Action, ActionKind, Plan, StepTiming, is_access_setting};
 use rebound_sim::valkey::{
     Base, Behaviour, ClusterFailover, Command, CommandKind, Config, DisklessLoad, Persistence,
 };
@@ -126,16 +123,6 @@ const LIMITS: &[ModelLimit] = &[
             (1..32 << 10).contains(&config.repl_backlog_size)
         })
     }),
-    (
-        "it lacks the crash of a Sentinel in a coordinated failover",
-        |plan| {
-            let is_coordinated = |action: &Action| {
-                matches!(action, Action::Sentinel(_, SentinelAction::Commands(commands))
-                if commands.contains(&SentinelCommand::Failover(FailoverMode::Coordinated)))
-            };
-            plan.actions().any(is_coordinated) && stops_node(plan)
-        },
-    ),
     (
         "the cluster state flaps if a zone fails in the first 4s",
         |plan| {
@@ -400,7 +387,7 @@ mod tests {
             ),
             (
                 "hang of a pipeline",
-                json!({"clients": [{"name": "app", "workload": {"pipeline": 2}}]}),
+                json!({"version": "9.1.1", "clients": [{"name": "app", "workload": {"pipeline": 2}}]}),
                 json!([{"command": {"node": "a", "run": ["FAILOVER"]}}]),
             ),
         ] {

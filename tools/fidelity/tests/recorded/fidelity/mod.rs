@@ -23,7 +23,7 @@ fn render(agreements: &[ModelAgreement]) -> String {
     let mut page = format!(
         "# Agreement with standalone recordings\n\n\
          The tests compare {compared} facts of the [recordings](fidelity.md#recordings) with the \
-         model, and write this page. `8.0.1-deb` is Debian's build, and `unstable` is the \
+         model, and write this page. `8.0.1-deb` is Debian's build, and `8.0.1-unstable` is the \
          development branch of October 2024.\n\n\
          | Server | Scripts | Recordings that agree |\n|---|--:|--:|\n"
     );

@@ -314,11 +314,11 @@ fn the_best_replica_stands_when_all_know_from_9_1_on() {
     }
 }
 
-/// PR 4533: up to 9.1, E keeps reporting a failed primary after it has switched to another. When
+/// PR 4533: up to 9.1.2, E keeps reporting a failed primary after it has switched to another. When
 /// that one dies too, A wrongly assumes that E already knows.
 #[test]
 fn in_9_1_a_replica_that_has_moved_makes_the_next_election_hasty() {
-    for (version, hasty) in [("9.1", true), ("9.2", false)] {
+    for (version, hasty) in [("9.1.2", true), ("9.1.3", false)] {
         let nodes = [None, Some(A), None, None, Some(A)];
         let mut harness = Harness::cluster(version, &nodes, |config| {
             config.cluster_node_timeout = TIMEOUT;
@@ -348,10 +348,10 @@ fn in_9_1_a_replica_that_has_moved_makes_the_next_election_hasty() {
     }
 }
 
-/// PR 4533: in 9.1 the replicas keep reporting a failed primary after it has recovered.
+/// PR 4533: up to 9.1.2 the replicas keep reporting a failed primary after it has recovered.
 #[test]
 fn in_9_1_a_primary_that_recovered_makes_the_next_election_hasty() {
-    for (version, hasty) in [("9.1", true), ("9.2", false)] {
+    for (version, hasty) in [("9.1.2", true), ("9.1.3", false)] {
         let mut harness = two_replicas(version);
         let allow_failover = |harness: &mut Harness, allow: bool| {
             for node in [B, E] {
@@ -407,7 +407,7 @@ fn an_election_whose_epoch_another_has_is_given_up_from_8_0_5_on() {
 /// Measured: 9.0.0 dies of SIGFPE, 9.1.2 and 8.x do not.
 #[test]
 fn a_node_timeout_below_30_ms_kills_9_0_in_a_failover() {
-    for (version, survives) in [("8.1", true), ("9.0", false), ("9.1", true)] {
+    for (version, survives) in [("8.1", true), ("9.0.4", false), ("9.0.5", true)] {
         let mut harness = cluster(version);
         harness.tune(B, |config| {
             config.cluster_node_timeout = Duration::millis(29)

@@ -12,6 +12,7 @@ use rebound_server::valkey::{ClusterFailover, HashSlot, SetSlot};
 fn base() -> Value {
     json!({
         "name": "test",
+        "version": "9.1",
         "cluster": {},
         "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}, {"name": "a2", "replica_of": "a"}],
         "clients": [{"name": "app"}],

@@ -180,7 +180,7 @@ fn contradictions() {
         /expect/- | {"verdict": "clean", "findings": ["bounce"]} | expect[0].findings[0] | a clean run has no findings
         /expect/- | {"verdict": "flagged", "findings": ["bounce"], "never": ["bounce"]} | expect[0].findings[0] | in "never" as well
         /expect/- | {"verdict": "flagged", "max_chain": 1, "min_max_chain": 3} | expect[0].min_max_chain | no sweep can satisfy both
-        /expect/- | {"verdict": "clean", "versions": ["8.0.1", "8.0"]} | expect[0].versions[1] | second expectation for "8.0.1"
+        /expect/- | {"verdict": "clean", "versions": ["8.0.14", "8.0"]} | expect[0].versions[1] | second expectation for "8.0.14"
         /expect/- | {"verdict": {"share": {"least_per_mille": 9, "most_per_mille": 8}}} | expect[0].verdict.share.least_per_mille | expected 0 to 8
         "#,
     );
@@ -251,7 +251,7 @@ fn sentinel_and_transactions() {
         /sentinel | [] | sentinel | found a list, expected
         /sentinel | {"primary": "odl"} | sentinel.primary | no node "odl" & nearest: "old"
         /sentinel | {"primary": "new"} | sentinel.primary | "new" is a replica of "old" at the start: expected a primary
-        /sentinel | {"version": "5.9"} | sentinel.version | unknown value "5.9"
+        /sentinel | {"version": "5.9"} | sentinel.version | no version "5.9"
         /sentinel | {"count": 0} | sentinel.count | 0 is out of range: expected 1 to 15
         /sentinel | {"quorum": 0} | sentinel.quorum | 0 is out of range: expected 1 to 1000
         /sentinel | {"config_write": {"uniform": {"low": "2s", "high": "1s"}}} | sentinel.config_write.uniform | expected the shorter

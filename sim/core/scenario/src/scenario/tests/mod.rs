@@ -82,7 +82,7 @@ fn every_shipped_scenario_loads() {
 #[test]
 fn a_scenario_of_a_few_lines_has_sensible_defaults() {
     let plan = parse_value(&base()).expect("right");
-    assert_eq!(plan.version.name, "9.1");
+    assert_eq!(plan.version.name, "9.2.2");
     assert_eq!(plan.addresses.text(Addr(1)), "new:6379");
     assert_eq!(plan.nodes[1].replica_of, Some(NodeId(0)));
     assert_eq!(plan.groups[0].start, [Addr(0)]);
@@ -162,7 +162,7 @@ fn a_scenario_with_everything_is_resolved() {
         (plan.name.as_str(), plan.path.as_str()),
         ("all", "all.json")
     );
-    assert_eq!(plan.version.name, "8.0.1");
+    assert_eq!(plan.version.name, "8.0.14");
     assert_eq!(plan.nodes[0].config.repl_timeout, Duration::secs(4));
     assert_eq!(plan.nodes[0].config.hz, 100);
     assert_eq!(plan.nodes[1].config.repl_timeout, Duration::secs(5));

@@ -101,11 +101,11 @@ fn alternative_spellings_give_the_same_plan() {
     let policy = |policy| json!({"clients": [{"name": "app", "library": policy}]});
     for (written, canonical) in [
         (json!({"version": 8.1}), json!({"version": "8.1"})),
-        (json!({"version": 9}), json!({"version": "9.1"})),
+        (json!({"version": 9}), json!({"version": "9.2"})),
         (json!({"version": "redis 6.2"}), json!({"version": "6.2"})),
         (
             json!({"version": "v8.0.2+target-holds"}),
-            json!({"version": "8.0.1+target-holds"}),
+            json!({"version": "8.0.2+target-holds"}),
         ),
         (
             config(json!({"repl-timeout": 7, "cluster-node-timeout": "900", "HZ": "20"})),
@@ -125,13 +125,13 @@ fn alternative_spellings_give_the_same_plan() {
             sentinel(
                 json!({"down-after-milliseconds": 5000, "failover-timeout": "9000", "version": "7.0.15"}),
             ),
-            sentinel(json!({"down_after": "5s", "failover_timeout": "9s", "version": "8.0"})),
+            sentinel(json!({"down_after": "5s", "failover_timeout": "9s", "version": "7.0"})),
         ),
         (
             sentinel(
                 json!({"version": "valkey:9.0.3-alpine", "master-reboot-down-after-period": 0}),
             ),
-            sentinel(json!({"version": "9.0.1"})),
+            sentinel(json!({"version": "9.0.3"})),
         ),
         (policy(json!("Valkey-Java")), policy(json!("valkey-java"))),
     ] {

@@ -141,9 +141,9 @@ fn intern(
 /// Returns the release with a plain number such as `8.0.7`, `7.0` or `redis-8.0.3`.
 fn release_numbered(number: &str) -> Option<&'static Behaviour> {
     let digits = number.strip_prefix(REDIS_PREFIX).unwrap_or(number);
-    let digits = digits
-        .split_once("-rc")
-        .map_or(digits, |(digits, _)| digits);
+    let is_candidate = |(_, count): &(&str, &str)| matches!(count.as_bytes(), [b'1'..=b'9']);
+    let candidate = digits.split_once("-rc").filter(is_candidate);
+    let digits = candidate.map_or(digits, |(digits, _)| digits);
     let is_plain = digits.chars().all(|c| c.is_ascii_digit() || c == '.');
     is_plain.then(|| Behaviour::of_server(number))?
 }

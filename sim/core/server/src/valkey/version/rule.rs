@@ -202,6 +202,7 @@ mod tests {
                     aliases: other.aliases,
                     summary: other.summary,
                     source: other.source,
+                    release: other.release,
                     base: other.base,
                     remedies: other.remedies,
                     ..mixed

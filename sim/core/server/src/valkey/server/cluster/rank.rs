@@ -190,16 +190,12 @@ mod tests {
 
     /// Measured: `CLUSTER FAILOVER` with a node timeout of 29 ms crashes 9.0.0, but not 9.1.2.
     #[test]
-    fn a_tiny_node_timeout_kills_only_9_0() {
+    fn a_tiny_node_timeout_kills_only_early_patches_of_9_0() {
         let tiny = Duration::millis(29);
-        assert_eq!(
-            ElectionDelayTerms::new(&Base::V9_0.behaviour().cluster, tiny),
-            None
-        );
-        assert!(
-            ElectionDelayTerms::new(&Base::V9_0.behaviour().cluster, Duration::millis(30))
-                .is_some()
-        );
+        let affected = &crate::valkey::Behaviour::named("9.0.4").unwrap().cluster;
+        assert_eq!(ElectionDelayTerms::new(affected, tiny), None);
+        assert!(ElectionDelayTerms::new(affected, Duration::millis(30)).is_some());
+        assert!(ElectionDelayTerms::new(&Base::V9_0.behaviour().cluster, tiny).is_some());
         assert!(ElectionDelayTerms::new(&Base::V9_1.behaviour().cluster, tiny).is_some());
         assert!(ElectionDelayTerms::new(&Base::V8_1.behaviour().cluster, tiny).is_some());
     }

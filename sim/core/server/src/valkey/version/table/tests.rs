@@ -1,3 +1,5 @@
+//! Tests of the tables of releases.
+
 use super::*;
 use crate::valkey::VersionRuleAccessor;
 

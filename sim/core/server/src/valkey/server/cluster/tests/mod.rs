@@ -255,7 +255,8 @@ fn stale_demotion_packets_are_dropped_by_version() {
         ("8.0.1", false, false),
         ("8.0.9", true, false),
         ("8.1", true, false),
-        ("9.0", true, false),
+        ("9.0.4", true, false),
+        ("9.0.5", true, true),
         ("9.1", true, true),
     ] {
         for (later, b_replicates, drops) in [
@@ -296,8 +297,8 @@ fn a_stale_demotion_packet_resets_the_new_primarys_own_epoch_in_8_0_1() {
 
 /// PR 4171: A answers no PING, but keeps sending other data.
 #[test]
-fn a_connection_without_a_pong_is_renewed_from_9_2_on() {
-    for (version, renews) in [("8.1", false), ("9.1", false), ("9.2", true)] {
+fn a_connection_without_a_pong_is_renewed_by_newer_patches() {
+    for (version, renews) in [("8.1.11", false), ("9.1.3", false), ("9.1.4", true)] {
         let mut node = TestNode::new(version, C, 4, Duration::secs(2));
         let now = node.now;
         let a = node.cluster.node_mut(A);
