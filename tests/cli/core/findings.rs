@@ -156,6 +156,18 @@ fn a_crowded_report_has_its_trace_hash_and_the_command_that_keeps_it() {
 }
 
 #[test]
+fn the_fix_of_a_needless_failover_is_the_patch_that_omits_it() {
+    for (scenario, line) in [
+        ("sentinel-stale-reports", "9.1"),
+        ("cluster-retried-election", "9.2"),
+    ] {
+        let text = unwrapped(&Lab::empty().run(&["run", scenario]).stdout);
+        let advice = format!("Upgrade to the latest {line} patch");
+        assert!(text.contains(&advice), "{text}");
+    }
+}
+
+#[test]
 fn the_fix_changes_the_clients_that_were_harmed() {
     let (_, report) = Lab::empty().json(&["run", &input("fix-not-tried")]);
     let overrides = &report["fix"]["change"]["overrides"];

@@ -3,6 +3,7 @@
 use rebound_sim::results::{
     CheckId, ClientGroupHarm, Harm, JudgedExtent, Margin, ReadOrWrite, RunHarm, RunReport,
 };
+use rebound_sim::valkey::Behaviour;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 
 use super::harm::TargetHarm;
@@ -37,7 +38,7 @@ impl RunPair {
                 }
                 EvidenceGap::Finding(check) => format!("its run has a {} finding", check.name()),
             })
-        } else if self.before.has_promotion && !self.after.has_promotion {
+        } else if self.before.has_promotion && !self.after.has_promotion && !self.is_upgrade() {
             Some("it prevents the failover".to_owned())
         } else if self.after.kept_commands() < self.before.kept_commands() / 4 {
             Some("it leaves most commands unserved".to_owned())
@@ -51,6 +52,13 @@ impl RunPair {
         } else {
             None
         }
+    }
+
+    /// Returns whether the runs are of different releases. A later one can rightly omit a failover, in
+    /// which the earlier one has replaced a healthy primary.
+    fn is_upgrade(&self) -> bool {
+        let release = |run: &Rerun| Some(Behaviour::named(&run.report.version)?.release);
+        release(&self.before) != release(&self.after)
     }
 
     /// Returns whether a further twentieth of the commands fails, without a tenth more being served.
