@@ -9,7 +9,7 @@ clients:
     workload: {mix: {get: 2, set: 1, incr: 1}, keys: 30, pace: {closed: {workers: 1, think: 40ms}}}
 checks: {linearizability: {enabled: true}, no-primary: {allowed_for: 20s}}
 timeline:
-  - {at: 1s, do: {reshard: {from: shard-0-0, to: shard-1-0, slots: ["0-999"]}}}
+  - {at: 1s, do: {reshard: {from: shard-0-0, to: shard-1-0, slots: ["115", "247", "511", "1165", "1281", "1413", "1584", "1716", "4178", "4310", "4574", "5292", "5408"], delay: 20ms}}}
 faults:
   budget: 2
   may:

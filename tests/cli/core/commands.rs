@@ -193,9 +193,9 @@ fn a_recorded_schedule_gives_the_same_run() {
 fn a_version_is_chosen_by_name_or_alias() {
     let lab = Lab::new();
     let (_, by_alias) = lab.json(&["run", SLOW, "--version", "8.0"]);
-    let (_, by_name) = lab.json(&["run", SLOW, "--version", "8.0.1"]);
+    let (_, by_name) = lab.json(&["run", SLOW, "--version", "8.0.14"]);
     assert_eq!(by_alias, by_name);
-    assert_eq!(by_name["behaviour"], "8.0.1");
+    assert_eq!(by_name["behaviour"], "8.0.14");
 }
 
 #[test]
@@ -261,8 +261,8 @@ fn a_combination_has_one_name() {
     let detail = lab.run(&["versions", written]).stdout;
     assert!(detail.starts_with(canonical), "{detail}");
     for part in [
-        "failover target              hold",
-        "repeated PSYNC FAILOVER      accept",
+        "failover target                 hold",
+        "repeated PSYNC FAILOVER         accept",
         "target-holds (on 8.0.0-rc1, 8.0.1, 8.0.9, 8.1.1, 8.1, 9.0, 9.1, 9.2)",
     ] {
         assert!(detail.contains(part), "{part}: {detail}");

@@ -193,8 +193,8 @@ fn bisect_names_a_node_with_its_own_version_and_the_command_that_varies_it() {
     assert_eq!(varied["own_versions"], Value::Null);
 
     for (name, flagged) in [
-        ("8.0.0-rc1 with while_in_progress of 8.0.1", 0),
-        ("8.0.1 with while_in_progress of 8.0.0-rc1", 1),
+        ("8.0.0-rc1 with while_in_progress of 8.0.0", 0),
+        ("8.0.0 with while_in_progress of 8.0.0-rc1", 1),
     ] {
         let sweep = run_of(&lab, row(name)["command"].as_str().unwrap());
         assert_eq!(sweep["verdicts"]["flagged"], flagged, "{name}");
@@ -268,8 +268,8 @@ phases: {faults_until: 1s, load_until: 1s}",
     );
     let releases = report_of(&lab, own["vary_sentinels"].as_str().unwrap());
     assert_eq!(
-        releases["tables"][0]["rows"][2]["label"],
-        "sentinel:version=9.1"
+        releases["tables"][0]["rows"][1]["label"],
+        "sentinel:version=9.0"
     );
 }
 

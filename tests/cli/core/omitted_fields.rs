@@ -111,7 +111,7 @@ fn a_saved_scenario_spells_out_its_defaults() {
         assert!(!group["library"].is_null(), "{saved}");
     }
     if !saved["sentinel"].is_null() {
-        assert_eq!(saved["sentinel"]["version"], "8.0");
+        assert_eq!(saved["sentinel"]["version"], "8.1.13");
     }
 }
 

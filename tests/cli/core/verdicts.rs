@@ -264,19 +264,19 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
     }
     let lab = lab_with(&case("no-version"));
     for arguments in [
-        &["run", FILE, "--version", "7.0.4"][..],
-        &["sweep", FILE, "--seeds", "0..1", "--version", "7.0.4"],
+        &["run", FILE, "--version", "6.2.5"][..],
+        &["sweep", FILE, "--seeds", "0..1", "--version", "6.2.5"],
         &[
             "compare",
             FILE,
             "--seeds",
             "0..1",
             "--versions",
-            "7.0.4,9.0",
+            "6.2.5,9.0",
         ],
     ] {
         let text = lab.run(arguments).stdout;
-        assert_says(&text, usize::MAX, &["7.0.4 is simulated as 7.0"]);
+        assert_says(&text, usize::MAX, &["6.2.5 is simulated as 6.2.7"]);
     }
     for version in each_in_ci(2, ["8.1.3", "7.2", "8.0.0-rc1", "merged"]) {
         let text = lab.run(&["run", FILE, "--version", version]).stdout;

@@ -111,7 +111,7 @@ fn a_retest_fails_a_patch_that_sleeps_instead_of_bouncing() {
 #[test]
 fn bisect_calls_no_change_a_fix_that_does_more_harm() {
     let printed = text(&lab(), "bisect write-loop.yaml --seed 1", 1);
-    let cure = printed.find("and 8.0.1 (not affected)").expect(&printed);
+    let cure = printed.find("and 8.0.0 (not affected)").expect(&printed);
     let worse = printed
         .find("and 7.2.7 (with a worse harm")
         .expect(&printed);

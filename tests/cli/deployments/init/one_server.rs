@@ -40,7 +40,6 @@ const WITH_SENTINEL: &[(&str, Harms)] = &[
     ("requirepass other", Both),
     ("masteruser nobody", Both),
     ("user app on >other ~* +@all", Primary),
-    ("role writer ~* +@all", Both),
     ("maxclients 100", Replica),
     ("maxclients-reserved 10", Both),
     ("databases 4", Replica),
@@ -287,6 +286,15 @@ fn every_harmful_setting_is_a_defect_of_the_server_that_differs() {
         );
         reported.insert(setting_of(line));
     }
+
+    let mut deployment = Deployment::with_sentinel();
+    for (index, commands) in ["+@all", "+@read", "+@all"].into_iter().enumerate() {
+        deployment.files[index].1 += &format!("role writer ~* {commands}\n");
+        deployment.files[index].1 += "user worker on >secret role=writer\n";
+    }
+    let warnings = deployment.warnings(1, "");
+    assert!(warnings.contains("the ACL role writer"), "{warnings}");
+    reported.insert("role");
 
     let name = "sentinel announce-hostnames";
     let warnings = Deployment::with_sentinels().warnings(4, &format!("{name} yes"));

@@ -122,9 +122,13 @@ fn phase_in_cluster(stage: &ClusterStage) -> FailoverPhase {
         AwaitingReports => FailoverPhase::Agreement,
         NotStarted(_) | Delaying(_) => FailoverPhase::ElectionDelay,
         Standing(_) | Lost(_) | SplitVote(..) | Refused(..) => FailoverPhase::Votes,
-        NoReplica | TooFewVoters { .. } | Forgotten(_) | OptedOut | Barred(..) | Resyncing(..) => {
-            FailoverPhase::Other
-        }
+        NoReplica
+        | OtherProtocol
+        | TooFewVoters { .. }
+        | Forgotten(_)
+        | OptedOut
+        | Barred(..)
+        | Resyncing(..) => FailoverPhase::Other,
     }
 }
 

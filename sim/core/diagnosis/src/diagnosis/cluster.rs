@@ -11,6 +11,8 @@ use crate::state::{DeploymentState, ElectionState, FailureFlag};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ClusterStage {
     NoReplica,
+    /// The nodes do not use gossip, and Rebound does not know the stages of their protocol.
+    OtherProtocol,
     TooFewVoters {
         running: usize,
         all: usize,
@@ -81,6 +83,9 @@ impl DeploymentState {
             return ClusterStage::NoReplica;
         };
 
+        if !self.plan.uses_gossip() {
+            return ClusterStage::OtherProtocol;
+        }
         if let Some(stage) = self.why_no_majority(primary) {
             return stage;
         }

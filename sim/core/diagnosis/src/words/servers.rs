@@ -151,6 +151,7 @@ impl Wording<'_> {
 
         match *stage {
             NoReplica => clause!("it had no running replica"),
+            OtherProtocol => clause!("no replica had replaced it"),
             TooFewVoters { running, all } => clause!(
                 "{running} of {all} primaries with slots could vote, while a failover needs {}",
                 all / 2 + 1

@@ -409,7 +409,7 @@ fn a_proposal_is_added_to_the_version_that_lacks_it_if_the_scenario_uses_its_com
     );
     assert_eq!(
         proposed("9.1+idempotent-promotion", "FAILOVER"),
-        ["9.1+idempotent-promotion+checked-promotion"]
+        ["9.1.5+idempotent-promotion+checked-promotion"]
     );
     assert_eq!(proposed("9.1", "PING"), [""; 0]);
 }
