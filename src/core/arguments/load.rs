@@ -13,6 +13,7 @@ use super::{OverrideArguments, session, stdin};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
 use crate::output::{print_failure, print_warning};
+use crate::render::text::summary::warnings::newer_release_warning;
 use crate::writer::recognise;
 
 /// The directory that is searched first for a scenario given by its bare name.
@@ -299,5 +300,10 @@ pub fn versions_named(names: &[String]) -> Result<Vec<&'static Behaviour>, Failu
 /// # Errors
 /// If a part is unknown. The message suggests the nearest name.
 pub fn version_named(name: &str) -> Result<&'static Behaviour, Failure> {
-    scenario::version_named(name).map_err(Failure::usage)
+    let version = scenario::version_named(name).map_err(Failure::usage)?;
+    let release = name.split('+').next().unwrap_or(name);
+    if let Some(warning) = newer_release_warning(release) {
+        print_warning(&warning);
+    }
+    Ok(version)
 }

@@ -195,14 +195,17 @@ fn a_release_that_is_newer_than_the_model_runs_as_the_nearest_with_a_warning() {
     for (arguments, nearest) in [
         ("run s.yaml --version 8.10.3", "redis-8.8"),
         ("run new.yaml", "redis-8.8"),
+        ("replay s.yaml --version 9.1.99", "9.1.5"),
+        ("versions 9.1.99", "9.1.5"),
         ("sweep s.yaml --seeds 0..1 --version valkey:10.0", "9.2.2"),
         ("run s.yaml --version 9.1.99", "9.1.5"),
         ("compare s.yaml --seeds 0..1 --versions 9.1,9.4.1", "9.2.2"),
     ] {
         let ended = lab.shell(&format!("rebound {arguments}"));
-        let words: Vec<&str> = ended.stdout.split_whitespace().collect();
+        let printed = format!("{} {}", ended.stdout, ended.stderr);
+        let words: Vec<&str> = printed.split_whitespace().collect();
         let warning = format!("so it runs as {nearest}, the nearest one");
-        assert!(words.join(" ").contains(&warning), "{}", ended.stdout);
+        assert_eq!(words.join(" ").matches(&warning).count(), 1, "{printed}");
         assert_eq!(ended.code, 0, "{}", ended.stderr);
     }
 }

@@ -140,7 +140,7 @@ mod tests {
         })
         .expect_err("a panic");
         let message = failure.to_string();
-        let start = "internal error while running seed 17 of w.json under 9.1: ";
+        let start = "internal error while running seed 17 of w.json under 9.2.2: ";
         assert!(message.starts_with(start), "{message}");
         for part in [
             "the ledger does not add up",

@@ -283,12 +283,13 @@ struct ChangedVersion {
 }
 
 impl Bisection<'_> {
-    /// Runs a release of each family, and the starting one with its newest patch. Where two patches
+    /// Runs the starting release, one of each family, and the newest of each line. Where two patches
     /// of one line disagree, it also runs those between them that change a rule.
     fn try_releases(&mut self) -> Result<(Vec<&'static Behaviour>, Vec<BisectedVersion>), Error> {
         let own = self.options.version;
-        let mut versions: Vec<_> = own.base.lineage().map(Base::behaviour).collect();
-        versions.extend([own.plain_release(), own.newest_patch()]);
+        let families = own.base.lineage().map(Base::behaviour);
+        let mut versions = vec![own.plain_release()];
+        versions.extend(families.flat_map(|release| [release, release.newest_patch()]));
         sort_releases(&mut versions);
         let rows = self.try_all(&versions, own)?;
 

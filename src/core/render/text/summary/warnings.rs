@@ -184,6 +184,15 @@ fn version_number(version: &str) -> &str {
     version.strip_prefix("redis-").unwrap_or(version)
 }
 
+/// Returns a warning if `name` is a release that is newer than the model.
+pub(crate) fn newer_release_warning(name: &str) -> Option<String> {
+    let nearest = nearest_version(name).filter(|_| is_newer_than_model(name))?;
+    Some(format!(
+        "The model lacks the version {name}, so it runs as {nearest}, the nearest one. To test your \
+         own, pass its binary with --server."
+    ))
+}
+
 /// Warns of each version that the user named, if the model runs another version in its place.
 fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
     // The scenario's version counts only if the command line has not replaced it.
@@ -203,13 +212,11 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
         // Strip any remedies, as in `8.0.1+target-holds`, and any injected defect after ` but `.
         let version = name.split('+').next().unwrap_or(name);
         let version = version.split(" but ").next().unwrap_or(version);
-        if is_newer_than_model(version) {
-            warnings.extend(nearest_version(version).map(|nearest| {
-                format!(
-                    "The model lacks the version {version}, so it runs as {nearest}, the nearest \
-                     one. To test your own, pass its binary with --server."
-                )
-            }));
+        if let Some(warning) = newer_release_warning(version) {
+            // The command line's versions have had their warning when they were read.
+            if !versions.requested.iter().any(|given| given.trim() == name) {
+                warnings.push(warning);
+            }
             continue;
         }
 
