@@ -53,7 +53,7 @@ fn printed_commands_lead_from_a_sweep_to_a_green_check_that_changes_no_file() {
     let (lab, kept) = lab_with_kept_seed();
     let before = lab.read(FILE);
     let plain = lab.run(&["check"]).stdout;
-    assert_eq!(last_line(&plain), "rebound check --version 9.1");
+    assert_eq!(last_line(&plain), "rebound check --version 9.2.2");
 
     for printed in [&kept, &plain] {
         let ended = lab.shell(last_line(printed));

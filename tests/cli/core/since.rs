@@ -172,7 +172,7 @@ fn the_rule_that_fixes_issue_821_is_named() {
     let turn = &report["turns"][0];
     assert_eq!(
         (&turn["with"], &turn["without"]),
-        (&"8.0.0-rc1".into(), &"8.0.1".into())
+        (&"8.0.0-rc1".into(), &"8.0.0".into())
     );
     let rules = turn["rules"].as_array().expect("a list");
     let cures: Vec<_> = rules

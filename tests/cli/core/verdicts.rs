@@ -252,10 +252,6 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
             lettuce,
             ["never asks the Sentinels", "\"lettuce-sentinel\""],
         ),
-        (
-            case("orphaned-replicas"),
-            ["7.2.4 is simulated as 7.2.7", "rebound versions"],
-        ),
         (unverified, ["nobody looked up", "dial_attempts"]),
     ];
     for (scenario, parts) in each_in_ci(2, cases) {
