@@ -113,7 +113,7 @@ fn bisect_calls_no_change_a_fix_that_does_more_harm() {
     let printed = text(&lab(), "bisect write-loop.yaml --seed 1", 1);
     let cure = printed.find("and 8.0.0 (not affected)").expect(&printed);
     let worse = printed
-        .find("and 7.2.7 (with a worse harm")
+        .find("and 7.2.17 (with a worse harm")
         .expect(&printed);
 
     assert!(cure < worse, "{printed}");
