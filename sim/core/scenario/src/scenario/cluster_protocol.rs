@@ -24,7 +24,10 @@ impl Plan {
     }
 
     pub(super) fn unmodelled_cluster_protocol(&self) -> Option<String> {
-        let protocol = self.cluster_protocol().filter(|_| !self.uses_gossip())?;
+        if self.uses_gossip() {
+            return None;
+        }
+        let protocol = self.cluster_protocol()?;
         Some(format!("the cluster has {CLUSTER_PROTOCOL} {protocol}"))
     }
 }

@@ -186,7 +186,10 @@ fn version_number(version: &str) -> &str {
 
 /// Returns a warning if `name` is a release that is newer than the model.
 pub(crate) fn newer_release_warning(name: &str) -> Option<String> {
-    let nearest = nearest_version(name).filter(|_| is_newer_than_model(name))?;
+    if !is_newer_than_model(name) {
+        return None;
+    }
+    let nearest = nearest_version(name)?;
     Some(format!(
         "The model lacks the version {name}, so it runs as {nearest}, the nearest one. To test your \
          own, pass its binary with --server."

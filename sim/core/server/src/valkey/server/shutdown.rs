@@ -196,9 +196,12 @@ impl Server {
     /// 2292). Valkey skips this if any replica is older than 9.0. Here it is sent, and such a
     /// replica ignores it.
     fn hand_over_on_shutdown(&mut self, turn: &EventLoopTurn<'_>) {
-        let Some(cluster) = self.cluster.as_ref().filter(|_| self.primary.is_none()) else {
+        let Some(cluster) = &self.cluster else {
             return;
         };
+        if self.primary.is_some() {
+            return;
+        }
 
         let caught_up =
             |replica: &&Replica| replica.is_online() && replica.acked_offset == self.offset;

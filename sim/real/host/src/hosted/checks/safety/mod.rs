@@ -560,7 +560,9 @@ impl SafetyRuleMonitor {
         }
         // Only the checks of gossip read the log of a cluster.
         let unlogged = watched.log_coverage.unlogged_change_in_status(node, status);
-        if let Some(change) = unlogged.filter(|_| self.plan.uses_gossip()) {
+        if self.plan.uses_gossip()
+            && let Some(change) = unlogged
+        {
             warn_of_unlogged(servers, usize::from(node.0), change);
         }
     }
