@@ -91,6 +91,8 @@ def main() -> None:
                 print(f"{scenario}: {result}", flush=True)
 
     print(f"{version}: {counts['agrees']} agree, {counts['differs']} differ, {counts['skipped']} skipped")
+    if counts["skipped"] == len(scenarios):
+        sys.exit("no scenario was compared")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ use std::any::Any;
 use rebound_batch::stored::RealJob;
 use rebound_cli::arguments::input::deserialize;
 use rebound_cli::output::ReportView;
-use rebound_cli::render::document::title;
+use rebound_cli::render::document::{Document, title};
 use rebound_cli::render::html::{self, HtmlPage};
 use rebound_cli::render::report::metadata::ReportIndexColumns;
 use rebound_cli::render::report::{PartDocument, ReportDocument, ReportPageKind};
@@ -13,6 +13,7 @@ use rebound_real_jobs::audit::AuditReport;
 use rebound_real_jobs::program_test::TestReport;
 use rebound_real_jobs::stored::RealJobReport;
 
+use crate::render::text::suite_terminal::{self, NextSteps};
 use crate::render::{report, text};
 
 /// The report of an audit or a test, as a document with a page.
@@ -72,6 +73,15 @@ impl PartDocument for RealDocument {
             RealJobReport::Test(test) => {
                 let body = title(text::suite::verdict_line(test)) + report::suite::body(view, test);
                 html::page("Failover test", body)
+            }
+        }
+    }
+
+    fn details(&self, view: ReportView) -> Option<Document> {
+        match &self.0 {
+            RealJobReport::Audit(_) => None,
+            RealJobReport::Test(test) => {
+                Some(suite_terminal::document(view, test, &NextSteps::default()))
             }
         }
     }

@@ -12,7 +12,7 @@ use rebound_real_jobs::program_test;
 use rebound_real_jobs::program_test::{
     TestError, TestOptions, TestProgress, TestReport, TestResult,
 };
-use rebound_trial::judge::AcceptedFailure;
+use rebound_trial::judge::TestAcceptance;
 
 use crate::render::text::suite;
 
@@ -20,7 +20,7 @@ use crate::render::text::suite;
 pub fn test(
     options: &TestOptions,
     earlier: &[TestReport],
-    accepted: &[AcceptedFailure],
+    accepted: &[TestAcceptance],
     out: &Output,
 ) -> Result<Result<TestResult, TestError>, Failure> {
     interrupts::enable_prompt_stop()?;

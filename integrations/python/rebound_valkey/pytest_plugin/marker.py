@@ -11,7 +11,7 @@ import pytest
 MODES = ("dns", "standalone", "sentinel", "cluster")
 
 # The keywords that are options of `rebound test`, which checks their values.
-OPTIONS = ("seed", "platform", "max_outage", "max_lost_writes", "max_failed_calls")
+OPTIONS = ("seed", "platform", "max_outage", "max_lost_writes", "max_failed_calls", "accept")
 KEYWORDS = ("mode", *OPTIONS, "timeout")
 
 HELP = f"rebound({', '.join(KEYWORDS)}): run the test in its own simulated Valkey deployment"
@@ -73,6 +73,8 @@ def options_of(item: pytest.Item) -> list[str]:
     for name, value in settings_of(item).items():
         if name == "max_outage" and isinstance(value, (int, float)):
             options.append(f"--max-outage={value * 1000:.0f}ms")
+        elif name == "accept" and isinstance(value, (list, tuple)):
+            options.extend(f"--accept={statement}" for statement in value)
         elif name in OPTIONS:
             options.append(f"--{name.replace('_', '-')}={value}")
     return options

@@ -36,6 +36,9 @@ pub struct HarmChange {
     pub before: u64,
     /// The current figure, in the same unit.
     pub after: u64,
+    /// True if the figures of `lost-data` are the nanoseconds that the lost writes cover.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_time: bool,
 }
 
 impl HarmChange {
@@ -94,6 +97,26 @@ impl HarmChange {
             trend,
             before,
             after,
+            is_time: false,
+        })
+    }
+
+    /// Compares the times that two losses cover, by the margin of an outage.
+    pub fn of_lost_spans(before: u64, after: u64) -> Option<HarmChange> {
+        let trend = if Margin::OUTAGE_OF_CHANGE.is_worse(after, before) {
+            HarmTrend::Grown
+        } else if Margin::OUTAGE_OF_CHANGE.is_worse(before, after) {
+            HarmTrend::Improved
+        } else {
+            return None;
+        };
+
+        Some(HarmChange {
+            harm: Harm::LostData,
+            trend,
+            before,
+            after,
+            is_time: true,
         })
     }
 
@@ -105,6 +128,7 @@ impl HarmChange {
     /// Returns the name of the figure, as the subject of a sentence.
     fn subject(&self) -> &'static str {
         match self.harm {
+            Harm::LostData if self.is_time => "The time that lost writes cover",
             Harm::LostData => "Writes lost or at risk",
             Harm::NoRecovery => "Clients that never recovered",
             Harm::WrongData => "Findings of wrong or repeated data",
@@ -117,7 +141,7 @@ impl HarmChange {
 
     /// Formats a figure of this kind of harm in its unit.
     pub(crate) fn format_figure(&self, figure: u64) -> String {
-        if self.harm == Harm::LongOutage {
+        if self.harm == Harm::LongOutage || self.is_time {
             short_span(figure)
         } else {
             grouped(figure)

@@ -193,6 +193,7 @@ impl DrillOutcome {
             && let Some(now) = self.harm()
         {
             let stored = StoredHarm {
+                has_other_traffic: false,
                 worst: before,
                 seeds: last.sample.by_seed().len() as u64,
             };

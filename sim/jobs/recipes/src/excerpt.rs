@@ -28,6 +28,13 @@ const ENDLESS_CALL: &str = "The program has a blocking call without a limit, whi
 /// A longer call needs a read timeout that delays the recovery beyond what the scorecard measured.
 const LONGEST_SCORED_CALL: Duration = Duration::secs(5);
 
+/// The time that `test` gives a client to follow the servers, unless `--max-outage` says otherwise.
+const USUAL_RECOVERY_SECONDS: u64 = 10;
+
+/// The longest failover of a built-in deployment. The scorecard counts from its end, and
+/// `--max-outage` from its start.
+const FAILOVER_SECONDS: u64 = 10;
+
 /// The lines of a recipe that apply to one program.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -38,6 +45,12 @@ pub struct RecipeExcerpt {
     pub file: String,
     /// Sentences to read before applying it. A needed upgrade comes first.
     pub notes: Vec<String>,
+    /// True if the scorecard shows that it cures one of the program's failures.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub helps: bool,
+    /// The sentence that the program's library is older than the tested one, if it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub older_version: Option<String>,
     /// Source code with all options for the deployment's mode.
     pub text: String,
     /// The options in `text`. Missing for modelled clients, and up to release `28c4946`.
@@ -263,9 +276,10 @@ impl FittedRecipe {
         }
     }
 
-    /// Returns the time in which a program must recover to pass in the scorecard.
-    fn allowed_recovery_seconds(&self) -> u64 {
-        self.recipe.header.recovery_seconds(&self.usage.mode)
+    /// Returns the value of `--max-outage` that the recipe needs, if it needs one.
+    fn outage_limit_seconds(&self) -> Option<u64> {
+        let seconds = self.recipe.header.recovery_seconds(&self.usage.mode);
+        (seconds > USUAL_RECOVERY_SECONDS).then_some(seconds + FAILOVER_SECONDS)
     }
 
     /// Says what the scorecard shows about each failed failover, in one paragraph.
@@ -283,19 +297,21 @@ impl FittedRecipe {
 
             let failovers = failovers.join(", ");
             sentences.push(match result {
-                ScorecardResult::Fixed => format!(
-                    "In the scorecard, which allows {} s to recover, the recipe fixes \
-                     {failovers}{scope}.",
-                    self.allowed_recovery_seconds()
-                ),
+                ScorecardResult::Fixed => {
+                    let limit = self.outage_limit_seconds();
+                    let option =
+                        limit.map(|seconds| format!(" Test it with --max-outage {seconds}s."));
+                    format!(
+                        "In the scorecard, the recipe fixes {failovers}{scope}.{}",
+                        option.unwrap_or_default()
+                    )
+                }
                 // Another program's pass says nothing about this one, unless the releases differ.
-                ScorecardResult::Absent => match self.outdated_version(tested) {
-                    Some(installed) => format!(
-                        "In the scorecard, {name} {tested} passes {failovers}{scope}, even with \
-                         its defaults. The program has {installed}, so try that release."
-                    ),
-                    None => continue,
-                },
+                ScorecardResult::Absent if self.outdated_version(tested).is_none() => continue,
+                ScorecardResult::Absent => format!(
+                    "In the scorecard, {name} {tested} passes {failovers}{scope}, even with its \
+                     defaults."
+                ),
                 ScorecardResult::Unmeasured => {
                     format!("The scorecard has no comparable run for {failovers}.")
                 }
@@ -354,7 +370,20 @@ impl FittedRecipe {
             }
         }
 
+        let (name, tested) = self.name_and_version();
+        let older_version = self.outdated_version(tested).map(|installed| {
+            format!("The program runs {name} {installed}, and the scorecard tested {tested}.")
+        });
+        let cures = |(failover, symptoms): &(&str, Vec<RecipeSymptom>)| {
+            let mut results = symptoms
+                .iter()
+                .map(|one| self.scorecard_result(failover, *one));
+            results.any(|result| result == ScorecardResult::Fixed)
+        };
+
         RecipeExcerpt {
+            helps: failed.iter().any(cures),
+            older_version,
             options: self.priced_options(),
             ..self.excerpt_with(notes)
         }
@@ -381,6 +410,8 @@ impl FittedRecipe {
             library: self.title().to_owned(),
             file: self.file.to_owned(),
             notes: self.version_note().into_iter().chain(notes).collect(),
+            helps: false,
+            older_version: None,
             text: self.recipe.code_for(&self.usage),
             options: Vec::new(),
         }

@@ -65,6 +65,11 @@ impl TrialRun {
         })
     }
 
+    /// Returns whether commands bounced, or a replica kept redirecting reads.
+    pub fn has_needless_redirects(&self) -> bool {
+        self.report.bounces.total > 0 || self.redirected_reads(|_| true).is_some()
+    }
+
     /// A correct client may need a moment to learn that a node has become a replica.
     fn redirected_reads(&self, is_own: impl Fn(Time) -> bool) -> Option<(String, u64)> {
         for lost in self.plan.visit.as_ref()?.lost_settings() {

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{CheckId, Finding, Owner, RunReport, StepOutcome};
 use rebound_scenario::scenario::Plan;
@@ -13,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::churn::ProgramChurn;
 use crate::figures::{FailoverFigures, OutageLength};
+use crate::lasting::LastingChange;
 use crate::output::NewOutput;
 use crate::rhythm::RequestSilence;
 use crate::stall::StallTimeouts;
@@ -60,6 +62,10 @@ pub struct TrialFacts {
     pub stall_timeouts: Option<StallTimeouts>,
     /// The time that a client may take to follow the servers, unless `stuck-client` is off.
     pub patience: Option<Duration>,
+    /// The time for which the failover itself rules out any service. `--max-outage` does not count it.
+    pub imposed_outage: Duration,
+    /// The ways in which a program's traffic stays different from that without the fault.
+    pub lasting_changes: Vec<LastingChange>,
 }
 
 /// The harms of a drill that no setting of the deployment prevents. Each is false without that harm.
@@ -86,6 +92,10 @@ pub struct FindingFact {
     pub run: usize,
     /// The affected request of a program.
     pub request: Option<String>,
+    /// The keys whose data it has harmed. An empty one is unknown.
+    pub keys: Vec<String>,
+    /// True for a duplicate write that may as well be two equal calls.
+    pub may_be_two_calls: bool,
     /// Present if the finding is the failure of a program.
     pub exit: Option<FailedExit>,
 }
@@ -217,6 +227,8 @@ impl FindingFact {
             finding: Arc::new(finding.clone()),
             run: 0,
             request: None,
+            keys: Vec::new(),
+            may_be_two_calls: false,
             exit: None,
         }
     }
@@ -232,6 +244,25 @@ impl FindingFact {
 
 /// The conclusions that several rules share.
 impl TrialFacts {
+    /// Withdraws the certainty of each duplicate whose request the program may have made twice.
+    pub fn doubt_duplicates(&mut self, may_be_two_calls: impl Fn(&str) -> bool) {
+        for fact in &mut self.findings {
+            let is_duplicate = fact.finding.check == CheckId::DuplicateWrite && fact.is_clients();
+            if is_duplicate && fact.request.as_deref().is_some_and(&may_be_two_calls) {
+                fact.may_be_two_calls = true;
+                self.figures.duplicates = None;
+            }
+        }
+    }
+
+    /// Returns whether a test ended before its client had to have followed the servers.
+    pub(crate) fn has_passed_before_recovery(&self) -> bool {
+        let mut outages = self.own_outages().iter();
+        self.program == ProgramOutcome::TestEnded { failure: None }
+            && !self.may_hide(HiddenOutage::OutlastedFault)
+            && outages.all(|outage| outage.has_ended || outage.client_ns <= REACTION_TIME.0)
+    }
+
     /// Returns the outages of the failover's own run or period.
     pub(crate) fn own_outages(&self) -> &[MeasuredOutage] {
         self.runs.first().map_or(&[], |run| &run.outages)

@@ -58,6 +58,8 @@ pub struct StoredHarm<'a> {
     pub worst: &'a FailoverFigures,
     /// The number of seeds behind those.
     pub seeds: u64,
+    /// True if the traffic may have changed since, so that only the time of a loss can be compared.
+    pub has_other_traffic: bool,
 }
 
 impl StoredHarm<'_> {
@@ -77,6 +79,13 @@ impl StoredHarm<'_> {
                 current.amount_beside(stored, harm),
             ]
         });
+
+        if self.has_other_traffic
+            && let Some((before, after)) = stored.final_lost_span().zip(current.final_lost_span())
+        {
+            changes.retain(|change| change.harm != Harm::LostData);
+            changes.splice(..0, HarmChange::of_lost_spans(before, after));
+        }
 
         // The length of an outage until a repair is only that of the trial's fault.
         if stored.outage().needs_repair() || current.outage().needs_repair() {
@@ -136,6 +145,11 @@ pub(crate) fn is_confirmed(stored: u64, current: u64, worse: u64) -> bool {
 }
 
 impl FailoverFigures {
+    /// Returns the time that the lost writes cover, unless more may still be lost.
+    fn final_lost_span(&self) -> Option<u64> {
+        self.lost_span_ns.filter(|_| self.harm.writes_at_risk == 0)
+    }
+
     /// Returns the figure by which a row is compared with `other` in one kind of harm. It leaves out
     /// the counts that `other` does not know, so that none is compared with a false zero.
     pub fn amount_beside(&self, other: &FailoverFigures, harm: Harm) -> u64 {
@@ -173,7 +187,12 @@ mod tests {
     }
 
     fn changed(worst: &FailoverFigures, current: &FailoverFigures) -> Vec<Harm> {
-        let changes = StoredHarm { worst, seeds: 1 }.changes_in(current);
+        let changes = StoredHarm {
+            worst,
+            seeds: 1,
+            has_other_traffic: true,
+        }
+        .changes_in(current);
         changes.iter().map(|change| change.harm).collect()
     }
 
@@ -202,6 +221,7 @@ mod tests {
     fn a_growth_needs_six_seeds_or_more_than_luck_explains() {
         let status = |stored_seeds, after, grown: usize, others: usize| {
             let stored = StoredHarm {
+                has_other_traffic: true,
                 worst: &losing(10),
                 seeds: stored_seeds,
             };

@@ -31,6 +31,7 @@ pub mod fitness;
 pub mod growth;
 mod harm;
 pub mod judge;
+pub mod lasting;
 pub mod limits;
 pub mod measure;
 pub mod observation;

@@ -145,13 +145,14 @@ impl HarmLimits {
 
 fn check_outage(limit: Duration, facts: &TrialFacts) -> Option<LimitEvidence> {
     let outage = facts.reported_figures().outage();
+    let allowed_ns = limit.0.saturating_add(facts.imposed_outage.0);
 
     // An outage that lasts as long as its fault has no length, and a real fault outlasts any limit.
-    if outage.known_ns().is_none_or(|nanos| nanos > limit.0) {
+    if outage.known_ns().is_none_or(|nanos| nanos > allowed_ns) {
         Some(LimitEvidence::LongOutage(outage))
     } else if facts.may_hide(HiddenOutage::DialsOldPrimary) {
         Some(LimitEvidence::DialsOldPrimary)
-    } else if !outage.ends() {
+    } else if !outage.ends() && !facts.has_passed_before_recovery() {
         Some(LimitEvidence::OpenOutage(outage))
     } else {
         None

@@ -12,7 +12,7 @@ use crate::catalogue::FailoverIntent;
 use crate::figures::{FailoverFigures, OutageLength};
 use crate::observation::{TrialRun, last_contact};
 use crate::output::NewOutput;
-use crate::prolong::{FaultEnd, PROLONGATION, fault_ends, prolonged, with_longer_load};
+use crate::prolong::{FaultEnd, fault_ends, prolongation, prolonged, with_longer_load};
 use crate::rhythm::{RequestLog, RequestSilence};
 use crate::tally::MeasuredOutage;
 
@@ -60,6 +60,16 @@ impl MeasuredTrial {
             && open.all(|outage| Time(outage.until_ns) + REACTION_TIME < left_at)
     }
 
+    /// Returns whether the program was served again before its load ended. Otherwise it has had no
+    /// chance to resume its other requests.
+    pub fn has_time_after_outages(&self) -> bool {
+        let run = &self.runs[0];
+        let is_late = |outage: &ExplainedOutage| {
+            outage.ended && Time(outage.until_ns) + REACTION_TIME >= run.plan.limits.load_until
+        };
+        !run.outages.iter().any(is_late)
+    }
+
     /// Returns whether a regular request that stopped in a `shorter` trial was sent no later in this one.
     pub fn lacks_work_of(&self, shorter: &MeasuredTrial) -> bool {
         let log = RequestLog::of(&self.runs[0].plan);
@@ -78,7 +88,7 @@ impl MeasuredTrial {
             None => {
                 let is_longer =
                     self.figures.harm.outage_ns > shorter.figures.harm.outage_ns + REACTION_TIME.0;
-                self.figures.recovered && is_longer
+                self.figures.recovered && (is_longer || !shorter.has_time_after_outages())
             }
         }
     }
@@ -176,7 +186,7 @@ impl Trial {
             let has_failed_over = longer
                 .events
                 .promoted_at
-                .is_some_and(|at| at < end.at + PROLONGATION);
+                .is_some_and(|at| at < end.at + prolongation(&self.plan));
             if has_failed_over || figures.outage().ends() {
                 runs.push(longer);
             }
@@ -264,7 +274,7 @@ fn whole_length(
 
         // A very long timeout outlasts both faults, but does not grow with them.
         let has_grown = later.length_ns() > outage.length_ns() + REACTION_TIME.0;
-        let follows_fault = has_grown && spans(later, end.at + PROLONGATION);
+        let follows_fault = has_grown && spans(later, end.at + prolongation(&longer.plan));
         let length = if later.ended && !follows_fault {
             OutageLength::Ns(later.length_ns())
         } else if end.is_restart {

@@ -22,6 +22,7 @@ use rebound_server::valkey::{NodeId, Role, ServerEvent};
 
 use crate::catalogue::FailoverKind;
 use crate::database_change::DatabaseChange;
+use crate::judge::KeyHarm;
 use crate::struck_sentinel::StruckSentinelWatch;
 use crate::successor::{DetachedSuccessor, SuccessorWatch};
 
@@ -72,6 +73,8 @@ pub struct FailoverEvents {
     pub(crate) dead_hosts: Vec<NodeId>,
     /// The times of the programs' connection attempts.
     pub(crate) dials: Vec<Time>,
+    /// Those of them that went to a node.
+    pub node_dials: Vec<(Time, NodeId)>,
     /// The programs' commands that ended with a timeout.
     pub(crate) timeouts: Vec<TimedOutCommand>,
     /// The first node that was promoted although it was not replicating when its primary stopped.
@@ -102,6 +105,8 @@ pub struct TrialRun {
     /// The scenario, with the recording of any programs.
     pub plan: Arc<Plan>,
     pub report: RunReport,
+    /// The findings about a program's data that the report only counts. The caller adds them.
+    pub omitted_findings: Vec<Finding>,
     /// The notable outages of each real client, and the worst of each group of modelled ones.
     pub outages: Vec<ExplainedOutage>,
     pub events: FailoverEvents,
@@ -226,6 +231,25 @@ impl TrialRun {
         of_probes.map(|(_, harm)| harm.lost_writes).sum()
     }
 
+    /// Returns the keys whose data a finding has harmed. An empty key stands for unknown ones.
+    pub(crate) fn keys_of(&self, finding: &Finding) -> Vec<String> {
+        if KeyHarm::of_finding(finding).is_none() {
+            return Vec::new();
+        }
+
+        let mut keys = Vec::new();
+        if let Some(clients) = &self.plan.visit
+            && let Some(client) = finding.client_id()
+            && let Some((number, _)) = finding.data.as_ref().and_then(|data| data.command)
+        {
+            keys = clients.written_keys(client, number);
+        }
+        if keys.is_empty() {
+            keys.push(String::new());
+        }
+        keys
+    }
+
     /// Returns the request of a program that a finding is about.
     pub(crate) fn request_of(&self, finding: &Finding) -> Option<String> {
         let (data, clients) = finding.data.as_ref().zip(self.plan.visit.as_ref())?;
@@ -334,6 +358,7 @@ impl TrialObserver {
             database_changes: DatabaseChange::all(&self.state.plan),
             plan: self.state.plan,
             report,
+            omitted_findings: Vec::new(),
             outages,
             events: self.events,
             idle_periods: Vec::new(),
@@ -385,13 +410,16 @@ impl Sink for TrialObserver {
             Event::Sentinel { what, .. } => {
                 self.events.has_fault |= what.is_process_event() && record.at > Time::ZERO
             }
-            Event::Net(TcpEvent::Dialled { from, .. }) => {
+            Event::Net(TcpEvent::Dialled { from, to, .. }) => {
                 let plan = &self.state.plan;
                 if plan
                     .client_at(from)
                     .is_some_and(|client| plan.is_external(client))
                 {
                     self.events.dials.push(record.at);
+                    if let Some(node) = plan.node_at(to) {
+                        self.events.node_dials.push((record.at, node));
+                    }
                 }
             }
             Event::Client(

@@ -7,8 +7,11 @@ use rebound_scenario::scenario::{ActionKind, Plan};
 
 use crate::observation::TrialRun;
 
-/// The time that is added to a fault. It outlasts the usual timeouts and DNS caches of 30 s.
-pub(crate) const PROLONGATION: Duration = Duration::secs(45);
+/// Returns the time that is added to a fault or a load. It outlasts the usual timeouts and DNS caches
+/// of 30 s, and the time that a client may take to recover.
+pub(crate) fn prolongation(plan: &Plan) -> Duration {
+    Duration::secs(45).max(plan.checks.stuck_client.within)
+}
 
 /// The time after its load that a program gets to end by itself. A final check may wait for a queue
 /// to redeliver a job, which takes minutes.
@@ -72,10 +75,10 @@ pub(crate) fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
     ends
 }
 
-/// Returns the scenario whose load goes on for another [`PROLONGATION`] after the same faults.
+/// Returns the scenario whose load goes on for another [`prolongation`] after the same faults.
 pub(crate) fn with_longer_load(plan: &Plan) -> Option<Plan> {
     let mut scenario = ScenarioDraft::of(plan);
-    scenario.set_phase(RunPhase::LoadUntil, prolong(plan.limits.load_until));
+    scenario.set_phase(RunPhase::LoadUntil, prolong(plan, plan.limits.load_until));
     scenario.validate(&plan.path).ok()
 }
 
@@ -90,7 +93,7 @@ pub fn with_time_to_end(plan: &Plan) -> Option<Plan> {
     scenario.validate(&plan.path).ok()
 }
 
-/// Returns the run's scenario with [`PROLONGATION`] inserted just before `end`, unless that scenario
+/// Returns the run's scenario with a [`prolongation`] inserted just before `end`, unless that scenario
 /// would be too long.
 pub(crate) fn prolonged(run: &TrialRun, end: Time) -> Option<Plan> {
     let plan = &run.plan;
@@ -107,18 +110,18 @@ pub(crate) fn prolonged(run: &TrialRun, end: Time) -> Option<Plan> {
             step.at.as_mut().or(delay)
         };
         if let Some(time) = time {
-            *time += PROLONGATION;
+            *time += prolongation(plan);
         }
     }
 
     let mut scenario = ScenarioDraft::of(plan);
     scenario.set_timeline(&steps);
-    scenario.set_phase(RunPhase::FaultsUntil, prolong(plan.limits.heal_at));
-    scenario.set_phase(RunPhase::LoadUntil, prolong(plan.limits.load_until));
+    scenario.set_phase(RunPhase::FaultsUntil, prolong(plan, plan.limits.heal_at));
+    scenario.set_phase(RunPhase::LoadUntil, prolong(plan, plan.limits.load_until));
     scenario.validate(&plan.path).ok()
 }
 
 /// Returns the new length of a phase that ends at `end`.
-fn prolong(end: Time) -> Duration {
-    Duration(end.0) + PROLONGATION
+fn prolong(plan: &Plan, end: Time) -> Duration {
+    Duration(end.0) + prolongation(plan)
 }

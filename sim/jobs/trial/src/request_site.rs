@@ -16,10 +16,15 @@ pub fn fault_length(plan: &Plan, failover: FailoverKind) -> Duration {
         return time + Duration::secs(10);
     }
 
+    reaction_length(plan, failover) + Duration::secs(8)
+}
+
+/// Returns the time in which the servers or their operator notice a failure and react to it.
+pub fn reaction_length(plan: &Plan, failover: FailoverKind) -> Duration {
     let loses_sentinel = failover.properties().strikes_sentinel;
     let lost = loses_sentinel.then_some(InstanceId::Sentinel(SentinelId(0)));
     let detection = plan.detection_time_among(|instance| Some(instance) != lost);
-    detection.unwrap_or(OPERATOR_DELAY).times(2) + Duration::secs(8)
+    detection.unwrap_or(OPERATOR_DELAY).times(2)
 }
 
 /// Returns the name of the successor in steps. `request/replica` is the first replica of a shard,

@@ -135,7 +135,8 @@ impl MeasuredTrial {
     fn findings(&self, habits: ProgramHabits) -> Vec<FindingFact> {
         let mut facts = Vec::new();
         for (index, run) in self.runs.iter().enumerate() {
-            for finding in run.report.worst_first() {
+            let kept = run.report.worst_first().into_iter();
+            for finding in kept.chain(&run.omitted_findings) {
                 // A row has its own figures and limits for the outage.
                 if finding.check == CheckId::LongOutage || run.is_about_idle_time(finding) {
                     continue;
@@ -290,6 +291,7 @@ impl TrialRun {
     pub(crate) fn fact_of(&self, finding: &Finding) -> FindingFact {
         FindingFact {
             request: self.request_of(finding),
+            keys: self.keys_of(finding),
             ..FindingFact::new(finding)
         }
     }

@@ -146,6 +146,14 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     };
     writer::write_report(&path, page(&document, &statuses))?;
 
+    if out.verbose()
+        && !out.json_wanted()
+        && let ReportDocument::OfPart(result) = &document
+        && let Some(details) = result.details(out.view())
+    {
+        out.text(&details.text(out.view()))?;
+    }
+
     let remark = document.no_diagram_reason().map_or(String::new(), |why| {
         format!(", without a diagram: {}", sanitize::message(why))
     });

@@ -11,6 +11,8 @@ use strum::{EnumIter, IntoStaticStr};
 
 use super::metadata::ReportIndexColumns;
 use super::run::{RunPageData, SideBySideRuns};
+use crate::output::ReportView;
+use crate::render::document::Document;
 use crate::render::html::HtmlPage;
 use crate::render::text::keep_advice::KeepAdvice;
 
@@ -33,6 +35,9 @@ pub trait PartDocument: Any + Send + Sync {
     fn model(&self) -> &str;
 
     fn page(&self) -> HtmlPage;
+
+    /// Returns the text of its command with `--verbose`, if the result has all of that.
+    fn details(&self, view: ReportView) -> Option<Document>;
 
     fn index_columns(&self) -> ReportIndexColumns;
 

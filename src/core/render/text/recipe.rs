@@ -15,7 +15,8 @@ pub fn heading(recipe: &RecipeExcerpt) -> String {
 
 /// Returns the paragraphs that precede the source code: the recipe's notes, and each price.
 pub fn notes(recipe: &RecipeExcerpt) -> impl Iterator<Item = String> {
-    let notes = recipe.notes.iter().map(|note| escape(note));
+    let notes = recipe.older_version.iter().chain(&recipe.notes);
+    let notes = notes.map(|note| escape(note));
     notes.chain(recipe.options.iter().map(describe_price))
 }
 
@@ -50,14 +51,16 @@ pub fn sections<'a>(recipes: impl IntoIterator<Item = &'a RecipeExcerpt>) -> Doc
 }
 
 /// Returns the forms of a recipe for one screen, the longest first: each option below its price, the
-/// options that the program lacks, and only the heading. A program that has them all gets none.
+/// options that the program lacks, and only the heading. A program that has them all gets none, and
+/// nor does one whose failures the recipe is not known to cure.
 pub fn brief_forms(recipe: &RecipeExcerpt) -> Vec<Document> {
     let mut lacking = recipe
         .options
         .iter()
         .filter(|option| !option.seems_set)
         .peekable();
-    if lacking.peek().is_none() && !recipe.options.is_empty() {
+    let has_all = lacking.peek().is_none() && !recipe.options.is_empty();
+    if has_all || !recipe.helps {
         return vec![Document::default()];
     }
 
@@ -75,6 +78,6 @@ pub fn brief_forms(recipe: &RecipeExcerpt) -> Vec<Document> {
         name(" (--verbose has the source to paste)") + priced.collect::<Document>(),
         name(" (each has a price: read --verbose before you set them)")
             + lacking.map(code).collect::<Document>(),
-        gap() + line(RichText::bold(heading(recipe)) + ": see --verbose"),
+        name(": see --verbose"),
     ]
 }

@@ -12,13 +12,13 @@ use rebound_cli::output::print_warning;
 use rebound_cli::render::report::ReportDocument;
 use rebound_real_jobs::program_test::{FailoverResult, TestReport};
 use rebound_sim::results::Verdict;
-use rebound_trial::judge::{AcceptedFailure, verdict};
+use rebound_trial::judge::{TestAcceptance, verdict};
 
 use crate::documents::RealDocument;
 
 /// The values of both options, with the earlier results.
 pub struct KnownFailures<'a> {
-    pub(super) accepted: &'a [AcceptedFailure],
+    pub(super) accepted: &'a [TestAcceptance],
     baseline: &'a BaselineArguments,
     pub(super) earlier: Vec<TestReport>,
     /// True if an option has chosen the number of runs.
@@ -74,6 +74,7 @@ impl<'a> KnownFailures<'a> {
         let values = self
             .accepted
             .iter()
+            .filter_map(TestAcceptance::failure)
             .filter(|value| is_not_run(value.failover))
             .join(",");
         if !values.is_empty() {

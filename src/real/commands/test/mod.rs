@@ -1,5 +1,6 @@
 //! `rebound test`: finds out which failovers a program survives.
 
+mod control;
 mod deployment;
 mod known;
 mod on_request;
@@ -20,15 +21,10 @@ use rebound_cli::arguments::{
     check_runnable, one_of, parse_shard, parse_wall_time,
 };
 use rebound_cli::exit::{Exit, Failure};
-use rebound_cli::output::{Output, ReportView, print_multiline};
+use rebound_cli::output::Output;
 use rebound_cli::render::ci::CiReport;
-use rebound_cli::render::text::{executions, programs};
 use rebound_engine::Duration;
-use rebound_real_jobs::program_test::{
-    DiscoveryMode, TestDeployment, TestError, TestOptions, TestReport,
-};
-use rebound_sim::results::{Cause, CheckId};
-use rebound_sim::scenario::escape;
+use rebound_real_jobs::program_test::{DiscoveryMode, TestDeployment, TestOptions, TestReport};
 use rebound_trial::catalogue::FailoverSelection;
 use rebound_trial::limits::HarmLimits;
 
@@ -37,8 +33,8 @@ pub use known::KnownFailures;
 pub use output::print;
 use runner::{TestRunnerArguments, WrappedCommand};
 
-/// The runs of each program beyond the fixed ones. They try each failover at about one more place.
-const DEFAULT_EXTRA_RUNS: u64 = 20;
+/// The runs of each program beyond the fixed ones. They are those that add the most coverage.
+const DEFAULT_EXTRA_RUNS: u64 = 4;
 
 const LIMITS: &str = "Limits that fail the test, whoever caused the harm";
 
@@ -69,7 +65,7 @@ pub struct Arguments {
     /// Add runs to the fixed ones for this much wall time, instead of a number of them
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<std::time::Duration>,
-    /// Add this many runs to the fixed ones [default: 20 for each program, as many as --since had,
+    /// Add this many runs to the fixed ones [default: 4 for each program, as many as --since had,
     /// or all with --shard]
     #[arg(long, value_name = "N", conflicts_with_all = ["max_time", "is_on_request"])]
     extra_runs: Option<u64>,
@@ -79,7 +75,7 @@ pub struct Arguments {
     /// The seed of every run
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// Save the scenarios of failures in this folder [default: rebound-test]
+    /// Save the result and the scenarios of failures in this folder [default: rebound-test]
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
     /// Keep a checkpoint in this file, and continue from it if it exists
@@ -92,7 +88,7 @@ pub struct Arguments {
     accept: AcceptArgument,
     #[command(flatten)]
     since: BaselineArguments,
-    /// The longest acceptable outage
+    /// The longest acceptable outage [default: a client may take 10s longer than the servers]
     #[arg(long, value_name = "DURATION", value_parser = Duration::parse, help_heading = LIMITS)]
     max_outage: Option<Duration>,
     /// The most failed calls in one failover, as the program reports them in REBOUND_CALLS
@@ -128,7 +124,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             &options.deployment.label(),
         )?;
         if arguments.on_request.is_on_request {
-            return on_request::run(&command, &options, &mut ci_report, out);
+            return on_request::run(&command, &options, known.accepted, &mut ci_report, out);
         }
 
         known.has_own_size = arguments.max_time.is_some() || arguments.extra_runs.is_some();
@@ -140,7 +136,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         }
 
         let (report, ended) = progress::test(&options, &known.earlier, known.accepted, out)?
-            .map_err(|error| advise(error, &options))?;
+            .map_err(|error| control::advise(error, &options))?;
         let exit = print(report, &known, &mut ci_report, out)?;
         Ok(ended.map(|()| exit)?)
     });
@@ -189,6 +185,7 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
         plan,
         version,
         duration: arguments.duration,
+        time_to_recover: arguments.max_outage,
     };
     let failovers = selection::resolve(&arguments.failover, &deployment)?;
     if let Some(folder) = &arguments.keep {
@@ -216,79 +213,4 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
         resume: arguments.resume.clone(),
     };
     Ok((options, command))
-}
-
-/// Prints what a failed control run shows, and returns the failure with its remedy.
-fn advise(error: TestError, options: &TestOptions) -> Failure {
-    let message = error.to_string();
-    let (name, finding, mut program, remedy, has_traffic) = match error {
-        TestError::Job(error) => return error.into(),
-        TestError::NoCalls(_) | TestError::FixedAddress(_) => return Failure::usage(message),
-        TestError::Overloaded { .. } => return Failure::new(Exit::Inconclusive, message),
-        TestError::Control {
-            name,
-            finding,
-            program,
-            remedy,
-            has_traffic,
-        } => (escape(&name), finding, [*program], remedy, has_traffic),
-    };
-
-    // A failed handshake or login is the cause, so it moves from the warnings to the message.
-    let is_unsimulated = finding.check == CheckId::NotSimulated;
-    let mut obstacle = None;
-    if !is_unsimulated && let Some(execution) = program[0].executions.first() {
-        let used = &execution.dependencies;
-        obstacle = used.tls_obstacle.clone().or(used.login_obstacle.clone());
-    }
-    if let Some(obstacle) = &obstacle {
-        program[0].warnings.remove(obstacle);
-    }
-
-    let endings = program[0].executions.iter().flat_map(|execution| {
-        [
-            executions::output_tail(&name, execution, false),
-            executions::failed_children(&name, execution, false),
-        ]
-    });
-    for text in endings
-        .map(|ending| ending.text(ReportView::SUMMARY))
-        .chain(programs::warnings(&program))
-        .filter(|text| !text.is_empty())
-    {
-        print_multiline(text.trim());
-    }
-
-    let instructions = options.deployment.mode().instructions();
-    let is_idle = finding.cause == Cause::NoCommands.name();
-    if let Some(obstacle) = obstacle {
-        let message =
-            format!("{name} cannot be tested: in its control run without faults, {obstacle}.");
-        if is_idle {
-            Failure::new(Exit::NothingRan, message)
-        } else {
-            Failure::usage(message)
-        }
-    } else if is_idle {
-        Failure::new(
-            Exit::NothingRan,
-            format!(
-                "{name} sent no request in its control run without faults. {instructions} A web \
-                 server needs a load driver in the same command: see \"Test a web server\" in \
-                 docs/programs.md."
-            ),
-        )
-    } else if is_unsimulated {
-        Failure::new(Exit::Inconclusive, message)
-    } else if let Some(remedy) = remedy {
-        Failure::usage(format!("{message} {remedy}"))
-    } else if !has_traffic && programs::warnings(&program).is_empty() {
-        // A dial or a lookup outside the scenario gives a warning, so it has not tried to connect.
-        Failure::usage(message)
-    } else {
-        Failure::usage(format!(
-            "{message} {instructions} If it needs more than {}, raise --duration.",
-            options.deployment.duration
-        ))
-    }
 }

@@ -10,6 +10,7 @@ use rebound_cli::render::text::programs;
 use rebound_real_jobs::program_test::{OnRequestReport, TestOptions, test_on_request};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
+use rebound_trial::judge::{KeyStatement, TestAcceptance};
 
 use super::runner::WrappedCommand;
 use crate::render::text::on_request as words;
@@ -17,17 +18,31 @@ use crate::render::text::on_request as words;
 #[derive(Args)]
 pub struct OnRequestArguments {
     /// Run the command once, with only the failovers that it asks for at REBOUND_CONTROL
-    #[arg(long = "on-request", conflicts_with_all = ["failover", "max_time", "duration", "resume", "shard", "programs", "accept", "since", "exit_zero_on_findings"])]
+    #[arg(long = "on-request", conflicts_with_all = ["failover", "max_time", "duration", "resume", "shard", "programs", "since", "exit_zero_on_findings"])]
     pub is_on_request: bool,
+}
+
+/// A test chooses its own failovers, so it has no use for a value that names one.
+fn key_statements(accepted: &[TestAcceptance]) -> Result<Vec<KeyStatement>, Failure> {
+    let statement = |value: &TestAcceptance| {
+        value.keys().cloned().ok_or_else(|| {
+            Failure::usage(format!(
+                "--accept {value} cannot be used with --on-request: expected a check and a key, \
+                 as in duplicate-write:visits:*"
+            ))
+        })
+    };
+    accepted.iter().map(statement).collect()
 }
 
 pub fn run(
     command: &WrappedCommand,
     options: &TestOptions,
+    accepted: &[TestAcceptance],
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    let mut report = test_on_request(options)?;
+    let mut report = test_on_request(options, &key_statements(accepted)?)?;
     if let Some(advice) = command.timeout_advice(&report.output) {
         report.program.warnings.insert(advice.to_owned());
     }

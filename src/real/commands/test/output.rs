@@ -1,10 +1,14 @@
 //! The output of a finished test, shared by `test` and `merge`.
 
+use std::path::PathBuf;
+
+use rebound_batch::files;
 use rebound_cli::commands::replay_files;
 use rebound_cli::exit::{Exit, Failure};
-use rebound_cli::output::{Output, ReportView, print_message};
+use rebound_cli::output::{Output, ReportView, print_message, print_warning};
 use rebound_cli::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation};
 use rebound_cli::render::report::page;
+use rebound_cli::writer::{self, OutputKind};
 use rebound_real_jobs::program_test::{FailoverResult, TestReport, TestedProgram};
 use rebound_sim::results::Verdict;
 use rebound_trial::judge::{Tolerance, verdict};
@@ -12,8 +16,11 @@ use rebound_trial::judge::{Tolerance, verdict};
 use super::KnownFailures;
 use crate::documents::RealDocument;
 use crate::render::text::suite::{self, ExplanationDetail};
-use crate::render::text::suite_terminal;
+use crate::render::text::suite_terminal::{self, NextSteps};
 use crate::saved_runs;
+
+/// The folder of the saved results, beside the scenarios.
+const RESULTS_FOLDER: &str = "results";
 
 /// Prints a report, saves the scenarios that its commands name, and adds its cases to `ci_report`.
 pub fn print(
@@ -30,15 +37,36 @@ pub fn print(
     add_cases(ci_report, report);
     let document = RealDocument::of_test(report);
     ci_report.page = Some(Box::new(move || page(&document, &[])));
-    let offer = known
-        .baseline_offer(report)
-        .filter(|_| exit == Exit::Flagged);
+    let next = NextSteps {
+        baseline: known
+            .baseline_offer(report)
+            .filter(|_| exit == Exit::Flagged),
+        saved_result: save_result(report),
+    };
     out.report(report, |out| {
-        suite_terminal::document(out.view(), report, offer.as_deref()).text(out.view())
+        suite_terminal::document(out.view(), report, &next).text(out.view())
     })?;
     save_scenarios(report);
     record_runs(report);
     Ok(exit)
+}
+
+/// Saves the result for `rebound report`, and returns its path. It replaces that of the same programs
+/// and deployment. A failure is only a warning, so that the verdict stands.
+fn save_result(report: &TestReport) -> Option<PathBuf> {
+    let folder = report.programs.first()?.folder()?.join(RESULTS_FOLDER);
+    let path = folder.join(report.file_name());
+
+    let saved = files::prepare_folder(&folder)
+        .map_err(Failure::from)
+        .and_then(|()| writer::write_json(&path, OutputKind::Report, report));
+    match saved {
+        Ok(()) => Some(writer::written_path(&path)),
+        Err(failure) => {
+            print_warning(&format!("{}; the result is not saved", failure.message));
+            None
+        }
+    }
 }
 
 fn save_scenarios(report: &TestReport) {

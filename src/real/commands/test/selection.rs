@@ -22,11 +22,13 @@ pub fn resolve(
 ) -> Result<Vec<FailoverKind>, Failure> {
     // The report lists a failover that the servers are too old for as skipped.
     let mut fitting = FailoverKind::all_of(Test)
+        .filter(|kind| *kind != FailoverKind::NoFault)
         .filter(|kind| deployment.script(*kind).is_ok() || deployment.lacks_feature_for(*kind))
         .collect_vec();
 
     for selection in selections {
         if let FailoverSelection::One(named) = selection
+            && *named != FailoverKind::NoFault
             && !fitting.contains(named)
         {
             return Err(Failure::usage(format!(
@@ -51,6 +53,9 @@ pub fn resolve(
             only.name()
         )));
     }
+
+    // Every test has a run without a fault.
+    fitting.insert(0, FailoverKind::NoFault);
     Ok(fitting)
 }
 

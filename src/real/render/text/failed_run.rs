@@ -10,6 +10,7 @@ use rebound_cli::render::text::summary::outages;
 use rebound_real_jobs::program_test::{FailoverResult, TestDiagnosis, TestFinding};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::programs::requests::RequestStage;
+use rebound_sim::scenario::shell_word;
 use rebound_trial::judge::{ReasonKind, TrialResult};
 
 use super::failed_run_summary as summary;
@@ -139,8 +140,8 @@ impl<'a> FailedRun<'a> {
         let mut accept = Vec::new();
         if is_open && (self.row.failures.is_empty() || self.row.baseline.is_some()) {
             let doubts = self.findings.iter().filter(|finding| finding.is_doubt);
-            let values = doubts.filter_map(|finding| self.row.acceptance_of(finding));
-            accept.extend(values.map(|value| format!("--accept {value}")));
+            let values = doubts.flat_map(|finding| self.row.acceptances_of(finding));
+            accept.extend(values.map(|value| accept_option(&value.to_string())));
         }
 
         let exchange = diagnosis.and_then(|diagnosis| diagnosis.exchange.as_ref());
@@ -291,6 +292,10 @@ impl<'a> FailedRun<'a> {
         }
         facts.into_iter()
     }
+}
+
+pub(super) fn accept_option(value: &str) -> String {
+    format!("--accept {}", shell_word(value))
 }
 
 /// Returns the state of the program's connections and of the servers that explains a run.

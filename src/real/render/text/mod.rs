@@ -7,4 +7,5 @@ mod failed_run;
 mod failed_run_summary;
 pub mod on_request;
 pub mod suite;
+mod suite_coverage;
 pub mod suite_terminal;

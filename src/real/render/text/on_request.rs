@@ -19,6 +19,7 @@ use rebound_sim::scenario::escape;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::on_request::RequestResult;
 
+use super::failed_run::accept_option;
 use super::suite;
 
 /// Names the run, and counts the failovers that are not "ok" unless the run itself did worse.
@@ -92,6 +93,11 @@ fn explain(report: &OnRequestReport, row: &RequestResult, verbose: bool) -> RowE
         cause: RowCause::new(row.result, [kind], row.outage.as_ref()),
         evidence: traffic.chain(outage).collect(),
         remedies: row.remedies.clone(),
+        accept: row
+            .accept
+            .iter()
+            .map(|value| accept_option(value))
+            .collect(),
         replay: vec![report.replay.clone()],
         ..RowExplanation::default()
     }
@@ -147,7 +153,14 @@ pub fn body(view: ReportView, report: &OnRequestReport) -> Document {
 
     let mut body = gap();
     body += report::trial::table(view, &table, |_| Document::default());
-    body += recipe::sections(&report.recipes) + gap();
+    for excerpt in &report.recipes {
+        if excerpt.helps || view.is_verbose {
+            body += recipe::sections([excerpt]);
+        } else {
+            body += wide_paragraphs(excerpt.older_version.as_deref().map(escape));
+        }
+    }
+    body += gap();
     body += wide_paragraphs(notes(report));
     body += warnings(report).into_iter().map(line).collect::<Document>();
     body + next_command("To replay the run:", &report.replay)

@@ -18,8 +18,9 @@ use rebound_trial::limits::LimitKind;
 use rebound_trial::platform::PlatformReport;
 
 pub use super::failed_run::ExplanationDetail;
-use super::failed_run::FailedRun;
-use rebound_cli::render::document::{RichText, Table};
+use super::failed_run::{FailedRun, accept_option};
+use super::suite_coverage;
+use rebound_cli::render::document::{Document, RichText, Table, command, gap, wide_paragraph};
 use rebound_cli::render::text::format::{count, grouped};
 use rebound_cli::render::text::row::{RowCount, RowExplanation, RowReason, RowSeverity, TrialRow};
 use rebound_cli::render::text::trial::TrialTable;
@@ -542,7 +543,7 @@ fn unjudged_repeats(report: &TestReport, detail: ExplanationDetail) -> Vec<Strin
 
 /// Returns the sentences that say what the test has covered, and what it has not.
 pub fn notes(report: &TestReport) -> Vec<String> {
-    let mut notes = coverage_notes(report);
+    let mut notes = suite_coverage::notes(report);
     if worst_figures(report).any(|worst| worst.failed_calls.is_none()) {
         notes.push("Failed calls are unknown unless the program writes REBOUND_CALLS.".to_owned());
     }
@@ -566,73 +567,6 @@ pub fn warnings(report: &TestReport) -> Vec<String> {
         notes.extend(programs::warnings(std::slice::from_ref(&tested.program)));
     }
     notes.iter().map(|note| escape(note)).collect()
-}
-
-/// Returns the number of runs that were tried, and the number of possible runs.
-fn count_runs(report: &TestReport) -> (u64, u64) {
-    let sum = |figure: fn(&FailoverResult) -> u64| {
-        report
-            .results()
-            .map(|(_, result)| figure(result))
-            .fold(0, u64::saturating_add)
-    };
-    (sum(|result| result.runs), sum(|result| result.placements))
-}
-
-/// Returns the coverage in one line.
-pub fn brief_coverage(report: &TestReport) -> String {
-    let (runs, possible) = count_runs(report);
-    let mut line = format!(
-        "Tried {} of {}",
-        grouped(runs),
-        count(possible, "possible run")
-    );
-
-    if report.depends_on_clock
-        && let Some(extra) = report.extra_runs()
-    {
-        line += &format!(" (--extra-runs {extra})");
-    }
-    if !report.left_out.is_empty() {
-        let left_out = count(report.left_out.len() as u64, "failover");
-        line += &format!(", and left out {left_out}");
-    }
-    line + ". --verbose says more."
-}
-
-/// Says which faults were tried at which requests, and how to try more.
-fn coverage_notes(report: &TestReport) -> Vec<String> {
-    let (runs, possible) = count_runs(report);
-    let requests = report
-        .programs
-        .iter()
-        .flat_map(|program| &program.requests)
-        .unique()
-        .collect_vec();
-    let more = if requests.len() > 8 { ", …" } else { "" };
-
-    let mut notes = vec![format!(
-        "Tried {} of {}, with faults at {} of request: {}{more}.",
-        grouped(runs),
-        count(possible, "possible run"),
-        count(requests.len() as u64, "kind"),
-        requests.iter().take(8).join(", ")
-    )];
-    if runs < possible {
-        notes.push("A larger --extra-runs covers more.".to_owned());
-    }
-    if report.depends_on_clock
-        && let Some(extra) = report.extra_runs()
-    {
-        notes.push(format!(
-            "--extra-runs {extra} repeats these runs on any machine."
-        ));
-    }
-    if let Some(names) = trial::left_out_note(&report.left_out, TrialCommand::Test) {
-        let left_out = count(report.left_out.len() as u64, "failover");
-        notes.push(format!("The test left out {left_out}. {names}"));
-    }
-    notes
 }
 
 /// Says which of the selected failovers and requests were not tested.
@@ -672,16 +606,57 @@ fn final_requests_note(requests: &[&String]) -> Option<String> {
 /// Says why a failover has no row, or no result for some programs.
 fn skipped_note(report: &TestReport) -> Option<String> {
     let skipped = report.programs.iter().flat_map(|program| &program.skipped);
-    let mut sentences = skipped
-        .unique_by(|failover| failover.name())
-        .map(|failover| {
-            let name = failover.name();
-            match failover.needed_feature() {
-                Some(need) => format!("Skipped {name}, because it {need}."),
-                None => format!("Skipped {name}, because {}.", TrialMiss::NoReplicaRead),
-            }
-        });
+    let mut sentences = Vec::new();
+    let mut of_replicas = Vec::new();
+    for failover in skipped.unique_by(|failover| failover.name()) {
+        let name = failover.name();
+        match failover.needed_feature() {
+            Some(need) => sentences.push(format!("Skipped {name}, because it {need}.")),
+            None => of_replicas.push(name),
+        }
+    }
+    if !of_replicas.is_empty() {
+        let names = of_replicas.join(" and ");
+        sentences.push(format!(
+            "Skipped {names}, because {}.",
+            TrialMiss::NoReplicaRead
+        ));
+    }
+
+    for program in &report.programs {
+        if !program.untried.is_empty() {
+            let name = &program.name;
+            sentences.push(format!(
+                "No failover was run, because {name} fails without one."
+            ));
+        }
+    }
     Some(sentences.join(" ")).filter(|note| !note.is_empty())
+}
+
+/// Returns the options that would accept the failures. A baseline has its own way to do so.
+pub fn contract(report: &TestReport) -> Document {
+    let has_baseline = report.results().any(|(_, row)| row.baseline.is_some());
+    if report.verdict != Verdict::Flagged || has_baseline {
+        return Document::default();
+    }
+
+    let contract = report.contract();
+    let mut options = Vec::new();
+    if let Some(limit) = contract.max_outage {
+        options.push(format!("--max-outage {limit}"));
+    }
+    if !contract.accept.is_empty() {
+        options.push(accept_option(&contract.accept.iter().join(",")));
+    }
+    if options.is_empty() {
+        return Document::default();
+    }
+
+    let options = escape(&options.join(" "));
+    gap()
+        + wide_paragraph("If your application can live with these failures, state that:")
+        + command(options).indented(2)
 }
 
 /// Says why errors or duplicates could not be counted.

@@ -1,6 +1,7 @@
 //! The report of `rebound test` in a terminal. Without `--verbose`, it is about one screen long.
 
 use std::cmp::Reverse;
+use std::path::PathBuf;
 
 use itertools::Itertools;
 use rebound_cli::output::ReportView;
@@ -11,9 +12,10 @@ use rebound_cli::render::text::trial::TrialTable;
 use rebound_cli::render::text::{exchange, executions, recipe, trial, width};
 use rebound_real_jobs::program_test::TestReport;
 use rebound_sim::results::Verdict;
-use rebound_sim::scenario::escape;
+use rebound_sim::scenario::{escape, shell_path};
 
 use super::suite::{self, ExplanationDetail};
+use super::suite_coverage;
 
 /// The most lines of a test that does not pass, without `--verbose`.
 const MAX_LINES: usize = 50;
@@ -21,24 +23,32 @@ const MAX_LINES: usize = 50;
 /// The verdict comes first, and again after a blank line at the end.
 const VERDICT_LINES: usize = 3;
 
+/// The commands that a report offers after its findings.
+#[derive(Default)]
+pub struct NextSteps {
+    /// The text that offers a baseline.
+    pub baseline: Option<String>,
+    pub saved_result: Option<PathBuf>,
+}
+
 /// Returns the verdict and the table and, unless the output is quiet, the causes, the notes and the
-/// `offer` of a baseline.
-pub fn document(view: ReportView, report: &TestReport, offer: Option<&str>) -> Document {
+/// `next` steps.
+pub fn document(view: ReportView, report: &TestReport, next: &NextSteps) -> Document {
     let verdict = title(suite::verdict_line(report));
     if view.is_quiet {
-        return verdict + body(view, report, None, usize::MAX).whole();
+        return verdict + body(view, report, next, usize::MAX).whole();
     }
     if view.is_verbose || report.verdict == Verdict::Clean {
         return trial::between_verdicts(
             view,
             verdict,
-            body(view, report, offer, usize::MAX).whole(),
+            body(view, report, next, usize::MAX).whole(),
         );
     }
 
     // The table loses rows only if the report is too long without any optional part.
     let room = MAX_LINES - VERDICT_LINES;
-    let fit = |rows| body(view, report, offer, rows).fit(room, width::table());
+    let fit = |rows| body(view, report, next, rows).fit(room, width::table());
     let mut rows = report.results().count();
     let mut text = fit(rows);
     while text.text(view).lines().count() > room && rows > 1 {
@@ -52,7 +62,7 @@ pub fn document(view: ReportView, report: &TestReport, offer: Option<&str>) -> D
 fn body(
     view: ReportView,
     report: &TestReport,
-    offer: Option<&str>,
+    next: &NextSteps,
     max_rows: usize,
 ) -> OneScreenReport {
     let detail = if view.is_verbose {
@@ -94,7 +104,14 @@ fn body(
     } else {
         add_causes(&mut layout, report, &tables);
     }
-    if let Some(offer) = offer {
+    if let Some(path) = next.saved_result.as_ref().filter(|_| !view.is_verbose) {
+        let path = shell_path(&path.to_string_lossy());
+        layout.required(line(escape(&format!(
+            "Details: rebound report --verbose {path}"
+        ))));
+    }
+    layout.required(suite::contract(report));
+    if let Some(offer) = &next.baseline {
         layout.required(gap() + lines(offer));
     }
 
@@ -202,11 +219,16 @@ fn add_causes(layout: &mut OneScreenReport, report: &TestReport, tables: &[Trial
     }
 
     layout.required(gap());
+    for excerpt in report.recipes() {
+        if let Some(sentence) = &excerpt.older_version {
+            layout.required(wide_paragraph(escape(sentence)));
+        }
+    }
     let warnings = suite::warnings(report);
     if !warnings.is_empty() {
         layout.optional(PartRank::Warning, wide_paragraph(warnings.join(" ")));
     }
-    layout.required(wide_paragraph(suite::brief_coverage(report)));
+    layout.required(wide_paragraph(suite_coverage::brief(report)));
 }
 
 /// Returns the account of each run, the programs' output and the recipes.

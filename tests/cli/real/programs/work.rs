@@ -61,6 +61,7 @@ fn a_dead_worker_costs_one_repetition_and_no_longer_control() {
             version: plan.version,
             plan,
             duration: Duration::secs(10),
+            time_to_recover: None,
         },
         programs: vec![("app".to_owned(), Arc::new(with_program))],
         failovers: vec![FailoverKind::Planned, FailoverKind::SilentHost],

@@ -238,6 +238,11 @@ pub trait RecordedClients: Debug + Send + Sync {
         None
     }
 
+    /// Returns the first key or channel of each write in a client's command, which may be a transaction.
+    fn written_keys(&self, _client: ClientId, _command: u32) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Returns the text of the error reply that ended a client's command.
     fn command_error(&self, _client: ClientId, _command: u32) -> Option<&str> {
         None

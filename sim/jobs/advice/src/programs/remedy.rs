@@ -126,7 +126,9 @@ fn change_code(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
         Some(CATCH_ERROR)
     } else if matches!(reason, TrialReason::DroppedJob(_)) {
         Some(KEEP_JOB)
-    } else if reason.cause() == Cause::IdenticalRequests.name() {
+    } else if reason.cause() == Cause::IdenticalRequests.name()
+        || matches!(reason, TrialReason::EqualCalls(_))
+    {
         Some(MAKE_REQUESTS_UNIQUE)
     } else if let Some(remedy) = prevent_loss(run, reason) {
         Some(remedy)

@@ -8,7 +8,7 @@ use rebound_server::valkey::NodeId;
 
 use super::{FailoverScript, OTHER_PRIMARY, ScriptOrMisfit};
 use crate::site::{FailoverSite, RestartPolicy};
-use crate::steps::{first, once};
+use crate::steps::{after, command, first, once};
 
 /// The time for which requests are redirected with `ASK` before the slot changes its owner.
 const HOLD: Duration = Duration::secs(3);
@@ -67,6 +67,24 @@ impl FailoverSite<'_> {
         let steps = move_slot(self.primary, self.plan.node_name(target), HOLD);
         let description = "The request's slot moves to a new primary, which has no slots yet.";
         Ok(FailoverScript::new(description, steps))
+    }
+
+    /// `redis-cli` 6.2 assigns a slot in this order (`clusterManagerMoveSlot`, Redis issue 7116).
+    /// Until the target has it too, the two nodes redirect to each other.
+    pub(super) fn source_first_migration(&self) -> FailoverScript {
+        let assign = format!("CLUSTER SETSLOT request/slot NODE {OTHER_PRIMARY}");
+        let steps = vec![
+            first(reshard(
+                self.primary,
+                OTHER_PRIMARY,
+                OPEN_SLOT_TIME.times(2),
+            )),
+            after(OPEN_SLOT_TIME, command(self.primary, assign)),
+        ];
+
+        let description = "The request's slot moves to another shard. Its source gives it up 1 s \
+                           before the target takes it, so the two redirect to each other.";
+        FailoverScript::new(description, steps)
     }
 
     /// The source of a migration dies while the slot is open. The operator then repeats the

@@ -33,11 +33,11 @@ use crate::steps::{
 use FailoverKind::*;
 pub use migration::empty_primary;
 pub use properties::{
-    FailoverOffer, FailoverProperties, FailoverStart, NodeAddressing, ServiceOffer,
+    FailoverOffer, FailoverProperties, FailoverStart, NodeAddressing, RequestSymptom, ServiceOffer,
     StoppedProcesses,
 };
 pub(crate) use routing::STALL_TIME;
-pub use routing::has_shard_names;
+pub use routing::{LOAD_TIME, has_shard_names};
 
 /// Sentinel's default `down-after-milliseconds`, which outlasts the retries of most libraries.
 pub(crate) const LONG_FAULT: Duration = Duration::secs(30);
@@ -60,6 +60,7 @@ pub(crate) const OTHER_PRIMARY: &str = "request/other-primary";
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum FailoverKind {
+    NoFault,
     Planned,
     PlannedFailover,
     PlannedReadonly,
@@ -93,6 +94,8 @@ pub enum FailoverKind {
     Drill,
     CrashInMigration,
     ScaleOut,
+    SourceFirstMigration,
+    LoadingReplica,
 }
 
 /// A command that runs trials.
@@ -305,6 +308,7 @@ impl FailoverSite<'_> {
             .ok_or("needs zones");
 
         Ok(match kind {
+            NoFault => FailoverScript::new("The program runs without any fault.", Vec::new()),
             Planned => self.planned()?,
             PlannedFailover => self.planned_as_usual()?,
             PlannedReadonly | PlannedOnline => return Err("needs --platform"),
@@ -351,12 +355,15 @@ impl FailoverSite<'_> {
             }
             LostReply => lost_reply(),
             Restart => graceful_restart(primary),
-            SlotMigration | CrashInMigration | ScaleOut | RetiredNode if plan.cluster.is_none() => {
+            SlotMigration | CrashInMigration | ScaleOut | SourceFirstMigration | RetiredNode
+                if plan.cluster.is_none() =>
+            {
                 return Err("needs a cluster");
             }
             CrashInMigration => self.crash_in_migration()?,
             SlotMigration => self.slot_migration(),
             ScaleOut => self.scale_out()?,
+            SourceFirstMigration => self.source_first_migration(),
             RetiredNode => self.retired_node()?,
             RollingRestart if primary == REQUEST_PRIMARY => self.replace_each_server()?,
             AllPodsRestart if primary == REQUEST_PRIMARY => self.restart_everything(),
@@ -371,6 +378,7 @@ impl FailoverSite<'_> {
             Failback => self.failback()?,
             MovedName => self.moved_name()?,
             ReplicaLoss => self.replica_loss()?,
+            LoadingReplica => self.loading_replica()?,
             FrozenSentinel => self.frozen_sentinel(SentinelId(0))?,
             SlowServer => self.slow_server(),
             LostMajority => self.lost_majority()?,

@@ -20,6 +20,9 @@ pub struct FailoverProperties {
     pub start: FailoverStart,
     /// The stages of a program's request at which it can begin, the most revealing first.
     pub stages: &'static [RequestStage],
+    pub symptom: RequestSymptom,
+    /// True if the servers are healthy again once they have noticed it, so that a short run will do.
+    pub is_soon_over: bool,
     /// True if it also runs once before a program's first request.
     pub precedes_program: bool,
 
@@ -52,6 +55,8 @@ pub struct FailoverProperties {
     pub needs_replica: bool,
     /// True if it needs a primary without slots, which `test` adds to a cluster that has none.
     pub needs_empty_primary: bool,
+    /// True if a restarted node must take [`LOAD_TIME`](super::LOAD_TIME) to load its data.
+    pub needs_slow_start: bool,
     pub addressing: NodeAddressing,
 }
 
@@ -90,6 +95,26 @@ pub enum FailoverStart {
     AtReplicaRequest,
     /// The user's own timeline has its times.
     OwnTimeline,
+    /// There is no fault.
+    Never,
+}
+
+/// The fate of the request at which a failover begins. A program usually has one error path for each,
+/// and an earlier one more often has a mistake.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RequestSymptom {
+    /// The primary dies, and the connection ends with it.
+    Disconnect,
+    /// The primary no longer answers.
+    Silence,
+    /// A node refuses or redirects it, unless it has already been executed.
+    Refusal,
+    /// Its slot moves.
+    Migration,
+    /// No other failover stands for this one.
+    Unique,
+    /// The failover hardly depends on the request.
+    Indirect,
 }
 
 /// The processes that a failover stops.

@@ -1,5 +1,5 @@
 //! The scripts of the failovers that mislead a client about a working primary: a name that moves, a
-//! lost replica, a frozen Sentinel and a stall.
+//! lost or loading replica, a frozen Sentinel and a stall.
 
 use rebound_engine::Duration;
 use rebound_scenario::scenario::Plan;
@@ -9,11 +9,15 @@ use rebound_server::valkey::NodeId;
 
 use super::{FailoverScript, ScriptOrMisfit, in_seconds};
 use crate::site::{FailoverSite, RestartPolicy};
-use crate::steps::{first, freeze, optional, point, then};
+use crate::steps::{first, freeze, kill, optional, point, then};
 
 /// The length of the stall in `slow-server`. It is below the shortest read timeout that Rebound
 /// advises, which is 3 s, so that a program that follows the advice waits for its end.
 pub(crate) const STALL_TIME: Duration = Duration::millis(2500);
+
+/// The time for which the replica of `loading-replica` answers `LOADING`. It outlasts the time that a
+/// client gets by default to find another node.
+pub const LOAD_TIME: Duration = Duration::secs(15);
 
 /// The detection time that a stall needs. A peer may have last heard from the node a while before it.
 const STALL_DETECTION_TIME: Duration = Duration::secs(6);
@@ -84,6 +88,21 @@ impl FailoverSite<'_> {
             "The replica that the program reads from loses its host, which stays silent for good.",
             vec![first(power_off)],
         ))
+    }
+
+    /// The caller places this at a request that goes to a replica, and makes the nodes start slowly.
+    pub(super) fn loading_replica(&self) -> ScriptOrMisfit {
+        self.successor()?;
+
+        let description = format!(
+            "The replica that the program reads from restarts, and answers LOADING for {}.",
+            in_seconds(LOAD_TIME)
+        );
+        let restart = kill("request/node", Some(Duration::millis(100)));
+        Ok(FailoverScript {
+            duration: LOAD_TIME,
+            ..FailoverScript::new(description, vec![first(restart)])
+        })
     }
 
     /// Returns a crash of the primary, during which this Sentinel is frozen.

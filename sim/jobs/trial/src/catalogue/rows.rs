@@ -7,7 +7,7 @@ use rebound_scenario::scenario::programs::requests::RequestStage::{
 
 use super::extended::MINORITY_TIME;
 use super::properties::{
-    FailoverOffer, FailoverProperties, FailoverStart, NodeAddressing, ServiceOffer,
+    FailoverOffer, FailoverProperties, FailoverStart, NodeAddressing, RequestSymptom, ServiceOffer,
     StoppedProcesses,
 };
 use super::{FailoverKind, LONG_FAULT};
@@ -16,6 +16,7 @@ impl FailoverKind {
     /// Returns its row in the catalogue.
     pub fn properties(self) -> &'static FailoverProperties {
         match self {
+            Self::NoFault => &NO_FAULT,
             Self::Planned => &PLANNED,
             Self::PlannedFailover => &PLANNED_FAILOVER,
             Self::PlannedReadonly => &PLANNED_READONLY,
@@ -49,6 +50,8 @@ impl FailoverKind {
             Self::Drill => &DRILL,
             Self::CrashInMigration => &CRASH_IN_MIGRATION,
             Self::ScaleOut => &SCALE_OUT,
+            Self::SourceFirstMigration => &SOURCE_FIRST_MIGRATION,
+            Self::LoadingReplica => &LOADING_REPLICA,
         }
     }
 }
@@ -65,6 +68,8 @@ const USUAL: FailoverProperties = FailoverProperties {
     on_services: ServiceOffer::None,
     start: FailoverStart::AtRequest,
     stages: &[BeforeExecution, BeforeReply, AfterReply],
+    symptom: RequestSymptom::Indirect,
+    is_soon_over: false,
     precedes_program: false,
     stops: StoppedProcesses::None,
     strikes_sentinel: false,
@@ -80,7 +85,17 @@ const USUAL: FailoverProperties = FailoverProperties {
     imposed_outage: Duration::ZERO,
     needs_replica: false,
     needs_empty_primary: false,
+    needs_slow_start: false,
     addressing: NodeAddressing::Any,
+};
+
+const NO_FAULT: FailoverProperties = FailoverProperties {
+    subject: "A run without a fault",
+    is_in_test: true,
+    is_on_request: false,
+    on_services: ServiceOffer::All,
+    start: FailoverStart::Never,
+    ..USUAL
 };
 
 const PLANNED: FailoverProperties = FailoverProperties {
@@ -89,6 +104,8 @@ const PLANNED: FailoverProperties = FailoverProperties {
     is_ambiguous: true,
     on_services: ServiceOffer::All,
     is_hand_over: true,
+    symptom: RequestSymptom::Refusal,
+    is_soon_over: true,
     ..USUAL
 };
 
@@ -111,6 +128,7 @@ const PLANNED_READONLY: FailoverProperties = FailoverProperties {
     is_ambiguous: true,
     on_services: ServiceOffer::KeepingConnections,
     is_hand_over: true,
+    symptom: RequestSymptom::Refusal,
     ..USUAL
 };
 
@@ -129,6 +147,8 @@ const SLOW_HAND_OVER: FailoverProperties = FailoverProperties {
     // newcomer meets the two replicas (Valkey issue 821).
     precedes_program: true,
     is_hand_over: true,
+    symptom: RequestSymptom::Refusal,
+    is_soon_over: true,
     ..USUAL
 };
 
@@ -139,6 +159,8 @@ const CRASH: FailoverProperties = FailoverProperties {
     on_services: ServiceOffer::All,
     stages: &[AfterReply, BeforeReply, BeforeExecution],
     stops: StoppedProcesses::Primary,
+    symptom: RequestSymptom::Disconnect,
+    is_soon_over: true,
     ..USUAL
 };
 
@@ -148,6 +170,7 @@ const SILENT_HOST: FailoverProperties = FailoverProperties {
     in_drill: FailoverOffer::Default,
     on_services: ServiceOffer::All,
     stops: StoppedProcesses::Host,
+    symptom: RequestSymptom::Silence,
     ..USUAL
 };
 
@@ -156,6 +179,7 @@ const SILENT_HOST_AND_SENTINEL: FailoverProperties = FailoverProperties {
     is_in_test: true,
     stops: StoppedProcesses::Host,
     strikes_sentinel: true,
+    symptom: RequestSymptom::Silence,
     ..USUAL
 };
 
@@ -163,6 +187,7 @@ const FROZEN_PRIMARY: FailoverProperties = FailoverProperties {
     subject: "A frozen primary",
     is_in_test: true,
     on_services: ServiceOffer::All,
+    symptom: RequestSymptom::Silence,
     ..USUAL
 };
 
@@ -172,6 +197,7 @@ const PARTITION: FailoverProperties = FailoverProperties {
     is_ambiguous: true,
     // No source says what an endpoint does with a primary that returns.
     on_services: ServiceOffer::Clusters,
+    symptom: RequestSymptom::Silence,
     ..USUAL
 };
 
@@ -191,6 +217,8 @@ const LOST_REPLY: FailoverProperties = FailoverProperties {
     on_services: ServiceOffer::All,
     stages: &[BeforeReply],
     drops_reply: true,
+    symptom: RequestSymptom::Unique,
+    is_soon_over: true,
     ..USUAL
 };
 
@@ -207,6 +235,8 @@ const SLOT_MIGRATION: FailoverProperties = FailoverProperties {
     is_ambiguous: true,
     on_services: ServiceOffer::All,
     moves_slot: true,
+    symptom: RequestSymptom::Migration,
+    is_soon_over: true,
     ..USUAL
 };
 
@@ -215,6 +245,8 @@ const RETIRED_NODE: FailoverProperties = FailoverProperties {
     is_in_test: true,
     on_services: ServiceOffer::All,
     stops: StoppedProcesses::OneForGood,
+    symptom: RequestSymptom::Refusal,
+    is_soon_over: true,
     ..USUAL
 };
 
@@ -278,6 +310,8 @@ const LONG_OUTAGE: FailoverProperties = FailoverProperties {
     subject: "A late replacement of the primary",
     is_in_test: true,
     stops: StoppedProcesses::OneForGood,
+    symptom: RequestSymptom::Disconnect,
+    imposed_outage: LONG_FAULT,
     ..USUAL
 };
 
@@ -296,6 +330,8 @@ const CLOSED_CONNECTION: FailoverProperties = FailoverProperties {
     on_services: ServiceOffer::All,
     stages: &[BeforeReply],
     drops_reply: true,
+    symptom: RequestSymptom::Unique,
+    is_soon_over: true,
     ..USUAL
 };
 
@@ -316,6 +352,8 @@ const MOVED_NAME: FailoverProperties = FailoverProperties {
     is_in_test: true,
     on_services: ServiceOffer::NamedClusters,
     addressing: NodeAddressing::ShardNames,
+    symptom: RequestSymptom::Refusal,
+    is_soon_over: true,
     ..USUAL
 };
 
@@ -325,6 +363,7 @@ const REPLICA_LOSS: FailoverProperties = FailoverProperties {
     on_services: ServiceOffer::All,
     start: FailoverStart::AtReplicaRequest,
     stops: StoppedProcesses::OneForGood,
+    symptom: RequestSymptom::Unique,
     ..USUAL
 };
 
@@ -333,6 +372,7 @@ const FROZEN_SENTINEL: FailoverProperties = FailoverProperties {
     is_in_test: true,
     stops: StoppedProcesses::OneForGood,
     strikes_sentinel: true,
+    symptom: RequestSymptom::Disconnect,
     ..USUAL
 };
 
@@ -341,6 +381,7 @@ const SLOW_SERVER: FailoverProperties = FailoverProperties {
     is_in_test: true,
     on_services: ServiceOffer::All,
     is_brief_stall: true,
+    is_soon_over: true,
     ..USUAL
 };
 
@@ -381,5 +422,28 @@ const SCALE_OUT: FailoverProperties = FailoverProperties {
     on_services: ServiceOffer::All,
     moves_slot: true,
     needs_empty_primary: true,
+    symptom: RequestSymptom::Migration,
+    is_soon_over: true,
+    ..USUAL
+};
+
+const SOURCE_FIRST_MIGRATION: FailoverProperties = FailoverProperties {
+    subject: "A slot migration that ends at its source first",
+    is_in_test: true,
+    is_on_request: false,
+    symptom: RequestSymptom::Migration,
+    is_soon_over: true,
+    moves_slot: true,
+    ..USUAL
+};
+
+const LOADING_REPLICA: FailoverProperties = FailoverProperties {
+    subject: "A replica that loads slowly",
+    is_in_test: true,
+    is_on_request: false,
+    on_services: ServiceOffer::All,
+    start: FailoverStart::AtReplicaRequest,
+    symptom: RequestSymptom::Unique,
+    needs_slow_start: true,
     ..USUAL
 };

@@ -26,6 +26,7 @@ impl ReasonKind {
         match self {
             Self::Check(CheckId::LostWrite | CheckId::Bounce)
             | Self::OldDataLost
+            | Self::NoRecovery
             | Self::Limit(LimitKind::Outage | LimitKind::LostWrites) => true,
             Self::Check(CheckId::NotSimulated | CheckId::BudgetExceeded) => false,
             Self::Check(_)
@@ -36,11 +37,11 @@ impl ReasonKind {
             | Self::DroppedJob
             | Self::ChangedDatabase
             | Self::Limit(_) => is_test,
-            Self::NoRecovery => !is_test,
             Self::Missed
             | Self::NoFailover
             | Self::Outage
             | Self::BusyLoop
+            | Self::LastingChange
             | Self::RedirectedReads
             | Self::Library => false,
         }

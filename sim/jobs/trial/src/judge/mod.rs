@@ -20,6 +20,7 @@
 
 mod acceptance;
 mod gate;
+mod key_statement;
 mod outages;
 mod policy;
 mod reason;
@@ -32,6 +33,7 @@ mod words;
 use crate::facts::TrialFacts;
 pub use acceptance::AcceptedFailure;
 pub use gate::{Objection, Tolerance, verdict};
+pub use key_statement::{KeyHarm, KeyStatement, TestAcceptance};
 pub use policy::TrialPolicy;
 pub use reason::{ReasonKind, SessionProblem, TrialReason, UnknownFigure};
 pub use result::{TrialResult, result_cell};

@@ -119,7 +119,7 @@ impl TrialPolicy {
             SlowRecovery { .. } | ProgramStopped(_) => self.client_fault,
             WaitedForFault(_) | ChangedDatabase(_) | DroppedJob(_) => self.client_fault,
             UnshownRecovery(_) => self.unshown_recovery,
-            UnexplainedOutage => self.unknown_owner,
+            UnexplainedOutage | EqualCalls(_) => self.unknown_owner,
 
             // A supervisor restarts a program that cannot start.
             WorkStopped { is_at_start, .. } if *is_at_start => Harm,
@@ -131,7 +131,7 @@ impl TrialPolicy {
 
             // A correct client can meet these too, if the nodes disagree or its attempts run out.
             Bounced { .. } | IgnoredRedirects { .. } | DialStorm(_) => Harm,
-            EndedUnserved(_) | BusyLoop(_) | RedirectedReads { .. } => Harm,
+            EndedUnserved(_) | BusyLoop(_) | RedirectedReads { .. } | LastingChange(_) => Harm,
 
             // A program may prefer a failed call to a slow one.
             GaveUpInStall(_) => Harm,

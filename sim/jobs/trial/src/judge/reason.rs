@@ -12,6 +12,7 @@ use super::recovery::RecoveryDoubt;
 use crate::database_change::DatabaseChange;
 use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
 use crate::figures::OutageLength;
+use crate::lasting::LastingChange;
 use crate::limits::{LimitEvidence, LimitKind, UnmetLimit};
 use crate::output::{MessageHarm, NewMessage};
 use crate::stall::StallTimeouts;
@@ -24,6 +25,8 @@ pub enum TrialReason {
     Finding(FindingFact),
     /// The program failed, but so could a correct one.
     ExcusedExit(FindingFact, ExitExcuse),
+    /// A write was executed twice, as a resend or as two equal calls.
+    EqualCalls(FindingFact),
     /// A client stayed unserved long after the servers had recovered.
     SlowRecovery {
         run: usize,
@@ -70,6 +73,8 @@ pub enum TrialReason {
     DialStorm(u64),
     /// The program repeated a refused request without a pause, but that did not end the run.
     BusyLoop(BusyLoop),
+    /// The program's traffic did not return to that without the fault.
+    LastingChange(LastingChange),
     /// A worker popped a job, and did not send its usual requests for it.
     DroppedJob(DroppedJob),
     /// The program gave up commands that a briefly stalled node was about to answer.
@@ -177,6 +182,7 @@ pub enum ReasonKind {
     Outage,
     NewErrors,
     BusyLoop,
+    LastingChange,
     DroppedJob,
     ChangedDatabase,
     RedirectedReads,
@@ -217,6 +223,7 @@ impl ReasonKind {
                 Self::Outage,
                 Self::NewErrors,
                 Self::BusyLoop,
+                Self::LastingChange,
                 Self::DroppedJob,
                 Self::ChangedDatabase,
                 Self::RedirectedReads,
@@ -254,6 +261,7 @@ impl ReasonKind {
             | Self::Missed
             | Self::NewErrors
             | Self::BusyLoop
+            | Self::LastingChange
             | Self::DroppedJob
             | Self::ChangedDatabase
             | Self::RedirectedReads
@@ -273,7 +281,7 @@ impl TrialReason {
         use SessionProblem::{Failure, StillRunning};
 
         match self {
-            Self::Finding(fact) | Self::ExcusedExit(fact, _) => {
+            Self::Finding(fact) | Self::ExcusedExit(fact, _) | Self::EqualCalls(fact) => {
                 ReasonKind::Check(fact.finding.check)
             }
             Self::SlowRecovery { .. } | Self::WaitedForFault(_) | Self::UnshownRecovery(_) => {
@@ -288,6 +296,7 @@ impl TrialReason {
             }
             Self::DialStorm(_) => ReasonKind::Check(CheckId::ConnectionStorm),
             Self::BusyLoop(_) => ReasonKind::BusyLoop,
+            Self::LastingChange(_) => ReasonKind::LastingChange,
             Self::DroppedJob(_) => ReasonKind::DroppedJob,
             Self::ChangedDatabase(_) => ReasonKind::ChangedDatabase,
             Self::RedirectedReads { .. } => ReasonKind::RedirectedReads,
@@ -324,7 +333,8 @@ impl TrialReason {
         if let Self::Bounced { example, .. } = self {
             return example.as_ref();
         }
-        let (Self::Finding(fact) | Self::ExcusedExit(fact, _)) = self else {
+        let (Self::Finding(fact) | Self::ExcusedExit(fact, _) | Self::EqualCalls(fact)) = self
+        else {
             return None;
         };
         Some(fact)

@@ -12,7 +12,7 @@ use crate::rhythm::RequestSilence;
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
 
 /// The rules. Their order decides no result, but reports explain the first reason first.
-pub(super) const ALL: [TrialRule; 24] = [
+pub(super) const ALL: [TrialRule; 25] = [
     slow_recovery,
     unshown_recovery,
     findings,
@@ -24,6 +24,7 @@ pub(super) const ALL: [TrialRule; 24] = [
     ignored_redirects,
     redirected_reads,
     dial_storm,
+    lasting_changes,
     tight_timeout,
     unserved_test,
     missed_fault,
@@ -76,6 +77,7 @@ fn findings(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
         .filter(|fact| !shows_only_short_run(&fact.finding, facts))
         .map(|fact| match facts.excuse_for(fact) {
             Some(excuse) => TrialReason::ExcusedExit(fact.clone(), excuse),
+            None if fact.may_be_two_calls => TrialReason::EqualCalls(fact.clone()),
             None => TrialReason::Finding(fact.clone()),
         })
         .collect()
@@ -217,6 +219,12 @@ fn dial_storm(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
 
     let storm = facts.churn.as_ref().and_then(|churn| churn.storm);
     storm.map(TrialReason::DialStorm).into_iter().collect()
+}
+
+/// A program that is served again may still do needless work for as long as it runs.
+fn lasting_changes(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let changes = facts.lasting_changes.iter().copied();
+    changes.map(TrialReason::LastingChange).collect()
 }
 
 /// An outage excuses the errors in it, but a client could have waited for the end of a brief stall.

@@ -15,7 +15,6 @@ use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
 use crate::figures::OutageLength;
 use crate::limits::{LimitEvidence, LimitKind, UnmetLimit};
 use crate::output::{MessageHarm, NewMessage};
-use crate::prolong::PROLONGATION;
 use crate::tally::MeasuredOutage;
 
 const CHECK_QUORUM: &str = "Check the quorum, and that a replica may be promoted.";
@@ -29,6 +28,11 @@ impl TrialReason {
                 format!("The servers lost writes of the program first. {failure}")
             }
             Self::Finding(fact) | Self::ExcusedExit(fact, _) => fact.finding.why.clone(),
+            Self::EqualCalls(fact) => format!(
+                "{} was executed again after its reply was lost. The traffic does not show whether \
+                 that was a resend or a second call.",
+                fact.request.as_deref().unwrap_or("A write")
+            ),
             Self::SlowRecovery { outage, length, .. } => describe_slow_recovery(outage, *length),
             Self::WaitedForFault(wait) => format!(
                 "The client only waited out the fault: a correct client would have been served for \
@@ -71,6 +75,7 @@ impl TrialReason {
                 words::count(*dials, "connection attempt")
             ),
             Self::BusyLoop(found) => found.to_string(),
+            Self::LastingChange(change) => change.to_string(),
             Self::DroppedJob(job) => describe_dropped_job(job),
             Self::GaveUpInStall(timeouts) => format!(
                 "The node only stalled, but the program gave up at least {}, after {} or less. The \
@@ -121,6 +126,7 @@ impl TrialReason {
             Self::SlowRecovery { .. } | Self::WaitedForFault(_) => {
                 Some("client: stuck-client".into())
             }
+            Self::EqualCalls(_) => Some("may repeat a write".into()),
             Self::UnshownRecovery(_) => Some("the client may be stuck".into()),
             Self::UnexplainedOutage => Some("the outage is unexplained".into()),
             Self::WorkStopped { request, at, .. } if *at == Time::ZERO => {
@@ -141,6 +147,7 @@ impl TrialReason {
             )),
             Self::DialStorm(_) => Some("connection storm".into()),
             Self::BusyLoop(_) => Some("retries without a pause".into()),
+            Self::LastingChange(change) => Some(change.kind.summary().into()),
             Self::DroppedJob(_) => Some("leaves a popped job unfinished".into()),
             Self::GaveUpInStall(_) => Some("times out too early".into()),
             Self::EndedUnserved(_) => Some("ends before it recovers".into()),
@@ -302,7 +309,7 @@ fn describe_limit(unmet: &UnmetLimit) -> String {
         LongOutage(length) | OpenOutage(length) => format!("The {figure} lasts {length}"),
         HighCount(count) => format!("The {figure} was {count}"),
         HighCountInLongerRun { count, .. } => {
-            format!("A fault that lasted {PROLONGATION} longer raised the {figure} to {count}")
+            format!("A longer fault raised the {figure} to {count}")
         }
         DialsOldPrimary => "The test dialled only the old primary".into(),
         UnknownCount => format!("The {figure} was unknown"),
@@ -412,7 +419,7 @@ impl fmt::Display for TrialMiss {
             Self::NoReplicaRead => "the program does not keep reading from a replica",
             Self::SentinelNotUsed => "the program did not use the frozen Sentinel",
             Self::TestEndedFirst => {
-                "the test ended before the failover affected it: send WAIT-RECOVERED first"
+                "the test ended before the failover affected it: send a request after it has begun"
             }
         })
     }

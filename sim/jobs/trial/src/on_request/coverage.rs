@@ -100,7 +100,11 @@ impl FailoverPeriod<'_> {
             && outages.iter().any(|outage| self.holds_up_body(outage));
         let dials_in_vain = valid.is_empty() && self.dials_during_downtime();
 
-        let is_affected = is_held_up || dials_in_vain || self.outlasts_recovery();
+        let is_unanswered = valid
+            .iter()
+            .any(|request| request.is_unanswered && request.sent_at + MOMENT < self.body_end());
+
+        let is_affected = is_held_up || is_unanswered || dials_in_vain || self.outlasts_recovery();
         (!is_affected).then_some(TrialMiss::TestEndedFirst)
     }
 
@@ -110,7 +114,7 @@ impl FailoverPeriod<'_> {
 
         // A dial that the lost host does not answer leads to no request.
         let period = began_at..self.body_end();
-        let mut dials = self.session.dials.iter();
+        let mut dials = self.session.run.events.node_dials.iter();
         if dials.any(|(time, node)| period.contains(time) && self.is_replica(*node)) {
             return None;
         }
@@ -145,7 +149,7 @@ impl FailoverPeriod<'_> {
             return false;
         }
 
-        let dials = self.session.dials.iter();
+        let dials = self.session.run.events.node_dials.iter();
         let mut dials = dials.filter(|(time, _)| later.contains(time)).peekable();
         dials.peek().is_some() && dials.all(|(_, node)| *node == failover.primary)
     }
@@ -220,9 +224,16 @@ impl FailoverPeriod<'_> {
 
     fn dials_during_downtime(&self) -> bool {
         let downtime = self.downtime();
-        self.session.dials.iter().any(|(time, node)| {
-            *node == self.failover.primary && *time <= self.body_end() && downtime.contains(time)
-        })
+        self.session
+            .run
+            .events
+            .node_dials
+            .iter()
+            .any(|(time, node)| {
+                *node == self.failover.primary
+                    && *time <= self.body_end()
+                    && downtime.contains(time)
+            })
     }
 
     /// The repair begins once the test has ended and the servers have recovered, so a repair that

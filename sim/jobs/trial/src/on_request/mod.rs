@@ -9,6 +9,7 @@ mod period;
 mod rows;
 mod session;
 
+use itertools::Itertools;
 use rebound_diagnosis::events::ClientOutage;
 use rebound_engine::{CompactSort, Time};
 use rebound_scenario::results::{Finding, ReadOrWrite};
@@ -29,12 +30,27 @@ pub struct ControlledRun<'a> {
     pub findings: Vec<Finding>,
     pub requests: Vec<ProgramRequest>,
     pub failed_calls: Vec<Time>,
-    /// The program's attempts to connect to nodes.
-    pub dials: Vec<(Time, NodeId)>,
     pub bounces: Vec<(Time, u64)>,
 }
 
 impl ControlledRun<'_> {
+    /// Returns whether the program gives the requests with this label values of their own, so that
+    /// two equal ones are one call.
+    fn varies_values_of(&self, label: &str) -> bool {
+        const ENOUGH_VALUES: usize = 3;
+
+        let Some(clients) = &self.run.plan.visit else {
+            return false;
+        };
+        let command = label.split(' ').next().unwrap_or_default();
+        let log = clients.wire_log(None, None);
+        let values = (log.entries.iter())
+            .flat_map(|entry| entry.requests())
+            .filter(|request| request.command().eq_ignore_ascii_case(command))
+            .filter_map(|request| request.request.splitn(3, ' ').nth(2));
+        values.unique().count() >= ENOUGH_VALUES
+    }
+
     /// Returns the index of the test at `time`. Its repair belongs to it.
     fn test_at(&self, time: Time) -> usize {
         let earlier = &self.log.tests[..self.log.tests.len() - 1];

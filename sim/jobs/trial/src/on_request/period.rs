@@ -13,6 +13,7 @@ use super::{ControlledRun, session, shard_of};
 use crate::catalogue::{FailoverKind, STALL_TIME};
 use crate::facts::{FindingFact, HiddenOutage, ProgramOutcome, RunFacts, TrialFacts};
 use crate::figures::{FailoverFigures, OutageLength};
+use crate::judge::{KeyHarm, KeyStatement};
 use crate::measure::spans;
 use crate::stall::StallTimeouts;
 use crate::tally::{MeasuredOutage, count_duplicates, is_old_loss, known_count};
@@ -29,10 +30,12 @@ pub(super) struct FailoverPeriod<'a> {
 }
 
 impl FailoverPeriod<'_> {
-    pub(super) fn facts(&self) -> TrialFacts {
+    /// Returns its facts, without the harm that the `statements` cover.
+    pub(super) fn facts(&self, statements: &[KeyStatement]) -> TrialFacts {
         let run = self.session.run;
         let outages = self.outages();
-        let findings = self.findings();
+        let mut findings = self.findings();
+        findings.retain(|finding| !self.is_covered(finding, statements));
         let counts = self.counts(&outages, &findings);
         let own = RunFacts {
             outages: outages.iter().map(|outage| self.measure(outage)).collect(),
@@ -58,7 +61,8 @@ impl FailoverPeriod<'_> {
             }
         }
 
-        TrialFacts {
+        let properties = FailoverKind::properties_of(self.failover.name);
+        let mut facts = TrialFacts {
             figures: counts.with_outages(&own.outages, self.failover.recovery == Some(Ok(()))),
             runs: vec![own],
             findings: examples,
@@ -74,8 +78,40 @@ impl FailoverPeriod<'_> {
             wait_until_fault_end: self.wait_until_fault_end(&outages),
             stall_timeouts: self.stall_timeouts(),
             patience: run.patience(),
+            imposed_outage: properties.map_or(Duration::ZERO, |row| row.imposed_outage),
             ..TrialFacts::default()
+        };
+
+        // No run without the fault shows how often the test makes a call.
+        if run.report.calls.is_none() {
+            facts.doubt_duplicates(|request| !self.session.varies_values_of(request));
         }
+        facts
+    }
+
+    fn is_covered(&self, finding: &Finding, statements: &[KeyStatement]) -> bool {
+        let Some(harm) = KeyHarm::of_finding(finding) else {
+            return false;
+        };
+        let is_stated = |key: &String| statements.iter().any(|one| one.covers(harm, key));
+        self.session.run.keys_of(finding).iter().all(is_stated)
+    }
+
+    /// Returns the statements that would cover this harm, beside the given ones.
+    pub(super) fn missing_statements(
+        &self,
+        harm: KeyHarm,
+        statements: &[KeyStatement],
+    ) -> Vec<KeyStatement> {
+        let mut findings = self.findings();
+        findings.retain(|finding| {
+            KeyHarm::of_finding(finding) == Some(harm) && !self.is_covered(finding, statements)
+        });
+
+        let run = self.session.run;
+        let keys = findings.iter().flat_map(|finding| run.keys_of(finding));
+        let keys = keys.collect_vec();
+        KeyStatement::covering(harm, &keys.iter().map(String::as_str).collect_vec())
     }
 
     fn stall_timeouts(&self) -> Option<StallTimeouts> {

@@ -12,8 +12,8 @@ use super::ControlledRun;
 use super::period::FailoverPeriod;
 use crate::figures::FailoverFigures;
 use crate::judge::{
-    RowJudgement, SessionProblem, TrialJudgement, TrialPolicy, TrialReason, TrialRemark,
-    TrialResult, judge,
+    KeyHarm, KeyStatement, RowJudgement, SessionProblem, TrialJudgement, TrialPolicy, TrialReason,
+    TrialRemark, TrialResult, judge,
 };
 
 /// A source of remedies for one reason why the named failover does not pass.
@@ -100,11 +100,19 @@ pub struct RequestResult {
     pub checks: Vec<String>,
     /// The changes that follow from the diagnosis, as sentences.
     pub remedies: Vec<String>,
+    /// The values of `--accept` that cover its harm to keys, unless it passes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub accept: Vec<String>,
 }
 
 impl ControlledRun<'_> {
     /// Returns a row for each failover, in order.
-    pub fn results(&self, policy: &TrialPolicy, remedies: RemedySource<'_>) -> Vec<RequestResult> {
+    pub fn results(
+        &self,
+        policy: &TrialPolicy,
+        statements: &[KeyStatement],
+        remedies: RemedySource<'_>,
+    ) -> Vec<RequestResult> {
         let mut rows = Vec::new();
 
         for (test_index, test) in self.log.tests.iter().enumerate() {
@@ -116,7 +124,7 @@ impl ControlledRun<'_> {
                     test_index,
                     index,
                 };
-                rows.push(period.row(policy, remedies));
+                rows.push(period.row(policy, statements, remedies));
             }
 
             if let Some((failover, why)) = &test.unfired {
@@ -132,6 +140,7 @@ impl ControlledRun<'_> {
                     harms: Vec::new(),
                     checks: Vec::new(),
                     remedies: Vec::new(),
+                    accept: Vec::new(),
                 });
             }
         }
@@ -149,9 +158,19 @@ impl ControlledRun<'_> {
 }
 
 impl FailoverPeriod<'_> {
-    fn row(&self, policy: &TrialPolicy, remedies: RemedySource<'_>) -> RequestResult {
-        let facts = self.facts();
-        let judgement = judge(&facts, policy);
+    fn row(
+        &self,
+        policy: &TrialPolicy,
+        statements: &[KeyStatement],
+        remedies: RemedySource<'_>,
+    ) -> RequestResult {
+        let facts = self.facts(&[]);
+        let mut judgement = judge(&facts, policy);
+        let mut least = TrialResult::Ok;
+        if judgement.result() > TrialResult::Accepted && !statements.is_empty() {
+            judgement = judge(&self.facts(statements), policy);
+            least = TrialResult::Accepted;
+        }
         let row = RowJudgement::from(&judgement);
         let outages = self.outages();
 
@@ -178,7 +197,7 @@ impl FailoverPeriod<'_> {
         RequestResult {
             test: self.test.name.clone(),
             failover: self.failover.name,
-            result: judgement.result(),
+            result: judgement.result().max(least),
             figures: Some(facts.figures.clone()),
             outage,
             exchange: self.exchange(&judgement),
@@ -186,7 +205,21 @@ impl FailoverPeriod<'_> {
             harms: row.harms(&facts.figures),
             checks: row.deciding_names().into_iter().map_into().collect(),
             remedies,
+            accept: self.proposed_statements(&judgement, statements),
         }
+    }
+
+    fn proposed_statements(
+        &self,
+        judgement: &TrialJudgement,
+        given: &[KeyStatement],
+    ) -> Vec<String> {
+        let remarks = judgement.remarks.iter();
+        let harms = remarks
+            .filter(|remark| remark.result > TrialResult::Accepted)
+            .filter_map(|remark| KeyHarm::of(remark.reason.kind(), remark.reason.cause()));
+        let statements = harms.flat_map(|harm| self.missing_statements(harm, given));
+        statements.map(|one| one.to_string()).unique().collect()
     }
 
     fn exchange(&self, judgement: &TrialJudgement) -> Option<WireExchange> {

@@ -17,6 +17,7 @@ use rebound_sim::scenario::programs::requests::{
 };
 use rebound_sim::scenario::steps::{self, StepSpec, TriggerSpec};
 use rebound_trial::catalogue::{FailoverKind, FailoverScript, FailoverStart};
+use rebound_trial::lasting::LateTraffic;
 use rebound_trial::observation::last_contact;
 use rebound_trial::rhythm::{RequestLog, RequestRhythm};
 
@@ -57,7 +58,7 @@ impl RequestKind {
     }
 
     /// Returns whether it is a write, or a read that hands out a job.
-    fn may_write(&self) -> bool {
+    pub(super) fn may_write(&self) -> bool {
         self.example.risk < RequestRisk::Reads
     }
 
@@ -72,6 +73,11 @@ pub(super) struct ControlRequests {
     pub kinds: Vec<RequestKind>,
     /// The kinds that a replica served, each with an example that went there.
     pub replica_kinds: Vec<RequestKind>,
+    /// The failovers that have a row.
+    pub failovers: Vec<FailoverKind>,
+    /// The labels of the requests that it sent exactly twice.
+    pub pairs: BTreeSet<String>,
+    pub late_traffic: LateTraffic,
     pub first_request_at: Time,
     /// Empty for a short job or a test suite.
     pub regular_work: Vec<RequestRhythm>,
@@ -199,6 +205,16 @@ pub(super) fn has_wound_down(control: &Plan) -> bool {
     })
 }
 
+/// Returns the labels of the requests that occur exactly twice.
+pub(super) fn pairs_among(requests: &[ProgramRequest]) -> BTreeSet<String> {
+    let mut counts = BTreeMap::<String, u64>::new();
+    for request in requests {
+        *counts.entry(request.label(&request.key)).or_default() += 1;
+    }
+    counts.retain(|_, count| *count == 2);
+    counts.into_keys().collect()
+}
+
 /// Returns whether a replica served a request in a run without faults.
 pub(super) fn is_served_by_replica(plan: &Plan, request: &ProgramRequest) -> bool {
     let is_at_replica = request.node.is_some_and(|node| plan.root_of(node) != node);
@@ -216,8 +232,8 @@ pub(super) struct Combination<'a> {
     pub stage: RequestStage,
     /// True if the failover is under way at the program's first request, whatever its kind and stage.
     pub precedes_program: bool,
-    /// Zero if it always runs, and else its index among the combinations of its program and failover.
-    pub round: usize,
+    /// True if it runs whatever the size of the test. [`schedule`](super::schedule) sets it.
+    pub is_fixed: bool,
 }
 
 impl<'a> Combination<'a> {
@@ -250,7 +266,7 @@ impl<'a> Combination<'a> {
                         saved: None,
                         stage,
                         precedes_program: false,
-                        round: 0,
+                        is_fixed: false,
                     });
                 }
             }
@@ -268,19 +284,10 @@ impl<'a> Combination<'a> {
             all.retain(|combination| !combination.is_at_start());
         }
 
-        // A drill has its own timeline, which no request triggers.
-        if properties.start == FailoverStart::OwnTimeline {
+        if all.first().is_some_and(Combination::has_own_timeline) {
             all.truncate(1);
         }
 
-        // `test` runs round 0 of every failover before any round 1, and so on. The effect of a lost
-        // reply differs from one write to the next, so no write can stand for the others.
-        for (round, combination) in all.iter_mut().enumerate() {
-            let is_fixed = properties.drops_reply && combination.kind.may_write();
-            combination.round = if is_fixed { 0 } else { round };
-        }
-
-        // This one is in round 0, which always runs.
         if properties.precedes_program
             && let Some(first) = all.first()
         {
@@ -292,9 +299,12 @@ impl<'a> Combination<'a> {
         all
     }
 
-    /// Returns whether the failover is a drill's own, which no request triggers.
+    /// Returns whether no request triggers it, because it is a drill's own fault, or has none.
     pub(super) fn has_own_timeline(&self) -> bool {
-        self.failover.properties().start == FailoverStart::OwnTimeline
+        matches!(
+            self.failover.properties().start,
+            FailoverStart::OwnTimeline | FailoverStart::Never
+        )
     }
 
     /// Returns whether the failover is meant for an established subscription.
@@ -322,6 +332,9 @@ impl<'a> Combination<'a> {
         let kind = self.kind;
         let observation = self.observation_time();
 
+        if self.failover == FailoverKind::NoFault {
+            return (deployment.control(), kind.works_until);
+        }
         if self.has_own_timeline() {
             // The program starts so that the drill's fault meets it at this request, or after its
             // start-up if it sends the request only then.

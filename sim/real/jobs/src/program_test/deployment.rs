@@ -2,18 +2,19 @@
 
 use std::sync::Arc;
 
+use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::draft::{ClientGroupDraft, DnsRecordDraft, RunPhase, ScenarioDraft};
 use rebound_sim::scenario::steps::{ActionSpec, NameList, StepSpec};
 use rebound_sim::scenario::{ManagedService, Plan, StepTiming};
-use rebound_sim::valkey::{AddressBook, Behaviour};
+use rebound_sim::valkey::{AddressBook, Behaviour, Persistence};
 use rebound_trial::catalogue::{
-    FailoverKind, FailoverScript, NodeAddressing, empty_primary, has_shard_names,
+    FailoverKind, FailoverScript, LOAD_TIME, NodeAddressing, empty_primary, has_shard_names,
 };
 use rebound_trial::churn::DEFAULT_STORM_LIMIT;
 use rebound_trial::observation::stops_sentinel;
 use rebound_trial::platform::move_to_service;
-use rebound_trial::request_site::fault_length;
+use rebound_trial::request_site::{fault_length, reaction_length};
 use rebound_trial::site::{DEMOTION_TIME, FailoverSite, failover_time, first_successor};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -24,6 +25,9 @@ pub(super) const PROGRAM_START: Duration = Duration::secs(1);
 
 /// The time in which the built-in deployments notice a failure.
 const DETECTION_TIME: Duration = Duration::secs(2);
+
+/// The longest time to recover for which a run can still be prolonged.
+const LONGEST_RECOVERY: Duration = Duration::secs(1200);
 
 /// The name of the client group that a program replaces.
 const PROGRAM_GROUP: &str = "app";
@@ -188,6 +192,8 @@ pub struct TestDeployment {
     pub version: &'static Behaviour,
     /// The time for which the program runs in the control.
     pub duration: Duration,
+    /// The value of `--max-outage`, which replaces the scenario's `stuck-client.within`.
+    pub time_to_recover: Option<Duration>,
 }
 
 impl TestDeployment {
@@ -238,6 +244,7 @@ impl TestDeployment {
             NodeAddressing::Any if failover.properties().needs_empty_primary => {
                 self.with_empty_primary()
             }
+            NodeAddressing::Any if failover.properties().needs_slow_start => self.with_slow_start(),
             NodeAddressing::Any => None,
             NodeAddressing::ShardNames => self.with_shard_names(),
             NodeAddressing::FollowingNames => self.with_following_names(),
@@ -262,6 +269,18 @@ impl TestDeployment {
         let mut scenario = self.control();
         scenario.add_empty_primary(plan, &name);
         scenario.validate(&plan.path).ok()
+    }
+
+    /// Lets a restarted node load its files slowly.
+    fn with_slow_start(&self) -> Option<Plan> {
+        let mut scenario = self.control();
+        scenario.set_setting("dataset-load", LOAD_TIME);
+
+        let mut nodes = self.plan.nodes.iter();
+        if nodes.any(|node| node.config.persistence == Persistence::None) {
+            scenario.set_setting("persistence", Persistence::LastSync);
+        }
+        scenario.validate(&self.plan.path).ok()
     }
 
     /// Gives a cluster's program host names to start at, as no application is configured with the
@@ -327,12 +346,32 @@ impl TestDeployment {
         }
 
         scenario.set_default_storm_limit(DEFAULT_STORM_LIMIT.into());
+        // A client that takes no longer than it needs to react is never stuck.
+        if let Some(limit) = self.time_to_recover {
+            scenario.set_time_to_recover(limit.clamp(REACTION_TIME, LONGEST_RECOVERY));
+        }
 
         scenario.remove_phases();
         scenario.set_phase(RunPhase::LoadUntil, PROGRAM_START + self.duration);
         scenario.set_phase(RunPhase::SettleWithin, self.duration);
         scenario.spell_out();
         scenario
+    }
+
+    /// Returns the time by which the servers are done with a failover. A client that needs longer than
+    /// the rest of the run gets another one.
+    fn failover_length(&self, failover: FailoverKind, script: &FailoverScript) -> Duration {
+        let properties = failover.properties();
+        let has_lasting_fault = script.intent.arbitrary_length.is_some();
+
+        let length = if properties.drops_reply {
+            Duration::ZERO
+        } else if properties.is_soon_over && !has_lasting_fault && self.plan.platform.is_none() {
+            reaction_length(&self.plan, failover)
+        } else {
+            fault_length(&self.plan, failover)
+        };
+        length.max(script.duration)
     }
 
     /// Returns the scenario of a failover whose `trigger` is expected to fire at `start`. The load
@@ -345,7 +384,7 @@ impl TestDeployment {
         start: Time,
         observation: Duration,
     ) -> ScenarioDraft {
-        let length = fault_length(&self.plan, failover).max(script.duration);
+        let length = self.failover_length(failover, script);
         let faults_until = Duration::secs(start.nanos() / 1_000_000_000 + 2) + length;
         let observation = match (self.mode(), script.intent.arbitrary_length) {
             // The writes to a returning primary are lost only when Sentinel demotes it.

@@ -176,9 +176,7 @@ pub(super) fn run_further_seeds(
             runs.retain(|(combination, _)| {
                 combination.program == index && combination.failover == row.failover
             });
-            let fixed = runs
-                .iter()
-                .filter(|(combination, _)| combination.round == 0);
+            let fixed = runs.iter().filter(|(combination, _)| combination.is_fixed);
             let shared = fixed.count().max(last.row.runs as usize).min(runs.len());
 
             let empty = options.empty_result(row.failover, row.placements);

@@ -43,6 +43,7 @@ impl KeptTest {
                 plan: Arc::clone(&scenario),
                 version,
                 duration: duration.max(Duration::secs(5)),
+                time_to_recover: None,
             },
             programs: vec![("the program".to_owned(), Arc::clone(plan))],
             failovers: vec![failover],
@@ -79,7 +80,7 @@ impl KeptTest {
     /// request instead, and the saved one is returned too.
     pub fn run(&self) -> Result<(FailoverResult, Option<&str>), TestError> {
         if self.is_on_request {
-            let report = test_on_request(&self.options)?;
+            let report = test_on_request(&self.options, &[])?;
             return Ok((row_of_requests(&self.options, &report), None));
         }
 

@@ -7,12 +7,17 @@ mod acceptance;
 mod blind_spots;
 mod checking;
 mod combination;
+mod contract;
+mod control;
 mod control_output;
 mod deployment;
+mod findings;
 mod growth;
+mod harmed_keys;
 mod kept;
 mod kept_requests;
 mod long_controls;
+mod moments;
 mod objections;
 mod on_request;
 mod opened_files;
@@ -20,6 +25,7 @@ mod progress;
 mod report;
 mod run_inputs;
 mod saved_test;
+mod schedule;
 mod since;
 mod state;
 mod trial;
@@ -31,36 +37,26 @@ use std::time::{Duration, Instant};
 
 pub use blind_spots::{BlindSpot, BlindSpotKind};
 pub use checking::find_kept_test;
-use combination::{Combination, ControlRequests, has_wound_down, is_served_by_replica};
-use control_output::ControlOutput;
+use combination::{Combination, ControlRequests};
+pub use contract::TestContract;
+pub use control::FailedControl;
 pub use deployment::{DiscoveryMode, TestDeployment};
 pub use growth::FailureGrowth;
 pub(crate) use growth::WorseFailure;
 pub(crate) use kept::KeptTest;
-use long_controls::LongControls;
+pub use moments::{MomentCoverage, RequestMoment};
 pub use on_request::{OnRequestReport, RequestWarning, judge_saved_run, test_on_request};
-use opened_files::OpenedFiles;
 pub use progress::TestProgress;
 use progress::{LiveTest, TestReporter};
-use rebound_advice::programs::{AUTHENTICATE, ClientProfile, was_last_refused_with};
-use rebound_diagnosis::exchange::{ExchangeFocus, WireExchange};
-use rebound_engine::{CompactSort, Time};
-use rebound_pool::memo::Memo;
 use rebound_pool::pool::{Pool, ResultOrder};
 use rebound_pool::run_spec::RunSpec;
 use rebound_pool::{Error, ProgressListener, Seeds, Shard};
-use rebound_sim::results::{Cause, CheckId, Finding, MODEL, Owner, RunReport, Verdict};
-use rebound_sim::scenario::programs::ProgramReport;
+use rebound_sim::results::{MODEL, Verdict};
 use rebound_sim::scenario::{Plan, validate_document};
-use rebound_sim::trace::NoTrace;
-use rebound_trial::catalogue::{FailoverKind, FailoverStart, TrialCommand};
+use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 use rebound_trial::judge::{JUDGE_VERSION, TrialResult};
 use rebound_trial::limits::HarmLimits;
-use rebound_trial::observation::last_contact;
-use rebound_trial::platform::{PlatformReport, newer_command_warnings};
-use rebound_trial::prolong::with_time_to_end;
-use rebound_trial::rhythm::RequestLog;
-use report::TestReplayOptions;
+use rebound_trial::platform::PlatformReport;
 pub use report::{FailoverResult, TestDiagnosis, TestFinding, TestReport, TestedProgram};
 pub use run_inputs::{InputDifference, RunInputs, SavedTrace};
 use serde_json::{Value, json};
@@ -76,7 +72,8 @@ pub struct TestOptions {
     /// The deployment must have a [script](TestDeployment::script) for each, unless its servers
     /// [lack a feature](TestDeployment::lacks_feature_for).
     pub failovers: Vec<FailoverKind>,
-    /// The failovers that the user has not named. A program that one cannot meet skips it.
+    /// The failovers that the user has not named. A program that one cannot meet skips it, and
+    /// `no-fault` runs only if the control has needless redirects.
     pub optional: Vec<FailoverKind>,
     pub limits: HarmLimits,
     pub seed: u64,
@@ -94,15 +91,8 @@ pub struct TestOptions {
 /// The reason why a test has no result.
 #[derive(Debug, thiserror::Error)]
 pub enum TestError {
-    #[error("{name} cannot be tested, because its control run without faults had this result: {}", finding.why)]
-    Control {
-        name: String,
-        finding: Box<Finding>,
-        program: Box<ProgramReport>,
-        /// The remedy, if the traffic shows one.
-        remedy: Option<&'static str>,
-        has_traffic: bool,
-    },
+    #[error("{} cannot be tested, because its control run without faults had this result: {}", .0.name, .0.finding.why)]
+    Control(Box<FailedControl>),
     #[error(
         "{name} cannot be tested, because it does too much even without faults. {why} Let it pause \
          between its requests, or lower --duration."
@@ -122,25 +112,11 @@ pub enum TestError {
     Job(#[from] Error),
 }
 
-/// Returns the finding of a control run that keeps its program from being tested.
-fn control_obstacle(report: &RunReport) -> Option<&Finding> {
-    let prevents_test = |finding: &&Finding| {
-        finding.owner() == Owner::Client
-            || finding.cause == Cause::NoCommands.name()
-            || [CheckId::NotSimulated, CheckId::BudgetExceeded].contains(&finding.check)
-            || report.commands.served == 0
-    };
-
-    // A command that the model lacks is the cause of any other finding.
-    let obstacles = report.findings.iter().filter(prevents_test);
-    obstacles.min_by_key(|finding| finding.check != CheckId::NotSimulated)
-}
-
 /// Returns the number of combinations that run whatever the limits are.
 fn count_fixed(combinations: &[Combination<'_>]) -> u64 {
     let fixed = combinations
         .iter()
-        .filter(|combination| combination.round == 0);
+        .filter(|combination| combination.is_fixed);
     fixed.count() as u64
 }
 
@@ -161,148 +137,6 @@ impl TestOptions {
             seed: self.seed.wrapping_add(distance),
             ..self.clone()
         }
-    }
-
-    /// Records a program without faults. One that winds down its work may be in a long final check
-    /// when it is stopped, so it gets more time. A daemon costs no further run.
-    fn record_control(&self, index: usize) -> Result<RunSpec, Error> {
-        let record = |scenario: &Value| self.case(index, scenario, "the control")?.recorded();
-        let control = record(&self.deployment.control().into_document())?;
-
-        if control.plan.has_stopped_program()
-            && has_wound_down(&control.plan)
-            && let Some(patient) = with_time_to_end(&control.plan)
-            && let Ok(longer) = record(&patient.written)
-            && !longer.plan.has_stopped_program()
-        {
-            return Ok(longer);
-        }
-        Ok(control)
-    }
-
-    /// Runs a program without faults, and returns its empty results and its kinds of request.
-    fn control(&self, index: usize) -> Result<(TestedProgram, ControlRequests), TestError> {
-        let name = self.programs[index].0.clone();
-        let case = self.record_control(index)?;
-        let mut report = case.run(&mut NoTrace)?;
-        let mut program = report.programs.swap_remove(0);
-
-        let mut findings = report.findings.iter();
-        if report.stopped.is_some()
-            && let Some(stop) = findings.find(|finding| finding.cause == Cause::Stopped.name())
-        {
-            let why = stop.why.clone();
-            return Err(TestError::Overloaded { name, why });
-        }
-        if let Some(finding) = control_obstacle(&report) {
-            return Err(TestError::Control {
-                name,
-                finding: Box::new(finding.clone()),
-                program: Box::new(program),
-                remedy: was_last_refused_with(&case.plan, "NOAUTH").then_some(AUTHENTICATE),
-                has_traffic: WireExchange::of_real_client(
-                    &case.plan,
-                    ExchangeFocus::at(Time::ZERO),
-                )
-                .is_some(),
-            });
-        }
-        if self.limits.failed_calls.is_some() && report.calls.is_none() {
-            return Err(TestError::NoCalls(name));
-        }
-        program.warnings.extend(newer_command_warnings(&case.plan));
-        let first_execution = program.executions.drain(..).next().unwrap_or_default();
-        let used = &first_execution.dependencies;
-        // A client of one fixed address cannot follow a Sentinel failover.
-        if case.plan.sentinel.is_some() && used.dials_fixed_port && !used.dials_sentinel {
-            return Err(TestError::FixedAddress(name));
-        }
-
-        // The control's requests decide where the failovers are placed.
-        let clients = case.plan.visit.as_ref().expect("the run has been recorded");
-        let sent = clients.program_requests();
-        let load_until = case.plan.limits.load_until;
-        let end = last_contact(&case.plan);
-        let (kinds, final_requests) = combination::kinds(&sent, |_| true, load_until, end);
-        let (replica_kinds, _) = combination::kinds(
-            &sent,
-            |request| is_served_by_replica(&case.plan, request),
-            load_until,
-            end,
-        );
-
-        let requests: Vec<String> = kinds.iter().map(|kind| kind.pattern.clone()).collect();
-        let works_until = kinds.iter().find_map(|kind| kind.works_until);
-        let regular_work = RequestLog::of(&case.plan).regular_work(
-            requests.iter().map(String::as_str),
-            works_until.unwrap_or(Time::NEVER),
-        );
-
-        let mut files = None;
-        if self.resume.is_some() {
-            files = Some(OpenedFiles::of_control(&used.files));
-        }
-        let control = ControlRequests {
-            kinds,
-            replica_kinds,
-            first_request_at: sent.first().map_or(Time::ZERO, |first| first.sent_at),
-            regular_work,
-            ends_by_itself: !case.plan.has_stopped_program(),
-            files: files.clone(),
-            profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, used),
-            output: ControlOutput::new(index, &first_execution, works_until),
-            long_controls: LongControls::default(),
-            repetitions: Memo::default(),
-            tls: case.plan.tls(),
-        };
-
-        let (results, skipped) = self.empty_results(index, &control);
-        let pops = control.kinds.iter().filter(|kind| kind.may_pop());
-        Ok((
-            TestedProgram {
-                name,
-                program,
-                requests,
-                final_requests,
-                failovers: results,
-                skipped,
-                pops: pops.map(|kind| kind.pattern.clone()).collect(),
-                lacks_output: self.limits.errors.is_some() && used.printed.is_empty(),
-                blind_spots: Some(blind_spots::find(&case.plan)),
-                replay_options: Some(TestReplayOptions {
-                    folder: self.folder.to_string_lossy().into_owned(),
-                    program: case.plan.override_texts(),
-                    servers: case.version.options(),
-                }),
-                recipes: Vec::new(),
-                profile: None,
-                files: files.unwrap_or_default(),
-            },
-            control,
-        ))
-    }
-
-    /// Returns a program's rows before any run, and the optional failovers that cannot meet it.
-    fn empty_results(
-        &self,
-        program: usize,
-        control: &ControlRequests,
-    ) -> (Vec<FailoverResult>, Vec<FailoverKind>) {
-        let mut rows = Vec::new();
-        let mut skipped = Vec::new();
-        for &failover in &self.failovers {
-            let count = Combination::all(program, failover, control).len();
-            let is_at_replica = failover.properties().start == FailoverStart::AtReplicaRequest;
-            let lacks_replica_reads = is_at_replica && count == 0;
-            let is_needless = lacks_replica_reads && self.optional.contains(&failover);
-
-            if is_needless || self.deployment.lacks_feature_for(failover) {
-                skipped.push(failover);
-            } else {
-                rows.push(self.empty_result(failover, count as u64));
-            }
-        }
-        (rows, skipped)
     }
 
     fn empty_result(&self, failover: FailoverKind, combinations: u64) -> FailoverResult {
@@ -337,14 +171,9 @@ impl TestOptions {
         }
     }
 
-    /// Returns the failovers for which the servers have all features.
-    fn supported_failovers(&self) -> impl Iterator<Item = FailoverKind> {
-        let all = self.failovers.iter().copied();
-        all.filter(|failover| !self.deployment.lacks_feature_for(*failover))
-    }
-
     fn left_out(&self) -> Vec<FailoverKind> {
         FailoverKind::all_of(TrialCommand::Test)
+            .filter(|kind| *kind != FailoverKind::NoFault)
             .filter(|kind| !self.failovers.contains(kind) && self.deployment.script(*kind).is_ok())
             .collect()
     }
@@ -458,15 +287,7 @@ pub fn test(
     let (programs, controls): (Vec<_>, Vec<_>) = controls.into_iter().collect::<Result<_, _>>()?;
     live.set_programs(programs.clone());
 
-    // The order by rounds spreads a limited time over all programs and failovers.
-    let mut combinations = Vec::new();
-    for (program, control) in controls.iter().enumerate() {
-        for failover in options.supported_failovers() {
-            combinations.extend(Combination::all(program, failover, control));
-        }
-    }
-    combinations.compact_sort_by_key(|combination| combination.round);
-
+    let combinations = schedule::of_programs(&controls);
     let state = options.empty_state(programs, &combinations)?;
     // The runs are always the first ones of this order, so their number says which they were.
     let fixed_runs = count_fixed(&combinations);

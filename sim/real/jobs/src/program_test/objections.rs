@@ -62,6 +62,14 @@ impl TestReport {
             }
         }
 
+        if self
+            .programs
+            .iter()
+            .any(|program| !program.untried.is_empty())
+        {
+            objections.push(Objection::Doubt);
+        }
+
         let has_empty_limit = self.programs.iter().any(|program| program.lacks_output);
         if !self.is_finished_shard && (has_empty_limit || self.is_partial()) {
             objections.push(Objection::Doubt);

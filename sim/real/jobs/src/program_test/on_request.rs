@@ -7,7 +7,6 @@ use itertools::Itertools;
 use rebound_advice::programs::{ClientProfile, program_remedies, recipe_symptom};
 use rebound_batch::saved_seed;
 use rebound_engine::{Duration, Time};
-use rebound_net::TcpEvent;
 use rebound_pool::Error;
 use rebound_pool::run_spec::RunSpec;
 use rebound_recipes::RecipeExcerpt;
@@ -19,8 +18,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::draft::RunPhase;
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::trace::{Event, Record, Sink};
-use rebound_sim::valkey::NodeId;
-use rebound_trial::judge::{TrialPolicy, TrialResult};
+use rebound_trial::judge::{KeyStatement, TrialPolicy, TrialResult};
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::TrialObserver;
 use rebound_trial::on_request::{ControlledRun, RequestRemark, RequestResult, outages_of_tests};
@@ -104,11 +102,10 @@ impl OnRequestReport {
     }
 }
 
-/// A sink that has every finding kept, and notes the times of bounces and of the program's dials.
+/// A sink that has every finding kept, and notes the times of bounces.
 struct FullTally<'a> {
     plan: &'a Plan,
     bounces: Vec<(Time, u64)>,
-    dials: Vec<(Time, NodeId)>,
 }
 
 impl Sink for FullTally<'_> {
@@ -122,11 +119,6 @@ impl Sink for FullTally<'_> {
             if bounces > 0 {
                 self.bounces.push((record.at, bounces));
             }
-        } else if let Event::Net(TcpEvent::Dialled { from, to, .. }) = record.event
-            && self.plan.client_at(from).is_some()
-            && let Some(node) = self.plan.node_at(to)
-        {
-            self.dials.push((record.at, node));
         }
     }
 }
@@ -135,6 +127,7 @@ impl Sink for FullTally<'_> {
 fn judge_failovers(
     controlled: &ControlledRun<'_>,
     policy: &TrialPolicy,
+    statements: &[KeyStatement],
     mode: DiscoveryMode,
 ) -> (Vec<RequestResult>, Vec<RecipeExcerpt>) {
     let mut profile = ClientProfile::new(mode.name());
@@ -142,7 +135,7 @@ fn judge_failovers(
 
     // A test can fail by its own assertion, for which the symptom is only a harm of that row.
     let symptoms = RefCell::new(Vec::new());
-    let rows = controlled.results(policy, &|failover, reason| {
+    let rows = controlled.results(policy, statements, &|failover, reason| {
         if let Some(symptom) = recipe_symptom(reason.kind()) {
             symptoms.borrow_mut().push((failover, symptom));
         }
@@ -177,7 +170,10 @@ fn warning_about(row: &RequestResult) -> Option<RequestWarning> {
 ///
 /// # Errors
 /// If the program or a real server cannot continue.
-pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> {
+pub fn test_on_request(
+    options: &TestOptions,
+    statements: &[KeyStatement],
+) -> Result<OnRequestReport, Error> {
     let mut scenario = options.deployment.control();
     scenario.enable_on_request();
     // The program's duration is unknown, so the run may last as long as a scenario allows.
@@ -197,7 +193,7 @@ pub fn test_on_request(options: &TestOptions) -> Result<OnRequestReport, Error> 
     let name = file_name("on-request", &scenario);
     let file = options.folder.join(name).to_string_lossy().into_owned();
     let case = options.case(0, &scenario, &file)?.recorded()?;
-    judge_run(&case, options.limits)
+    judge_run(&case, options.limits, statements)
 }
 
 /// Judges a recorded run as `test --on-request` did, if that saved its scenario.
@@ -209,11 +205,15 @@ pub fn judge_saved_run(case: &RunSpec) -> Result<Option<OnRequestReport>, Error>
         return Ok(None);
     }
     let limits = HarmLimits::default().or_saved_in(&case.plan);
-    judge_run(case, limits).map(Some)
+    judge_run(case, limits, &[]).map(Some)
 }
 
 /// Judges the recording of a run on request. Its passes start no process.
-fn judge_run(case: &RunSpec, limits: HarmLimits) -> Result<OnRequestReport, Error> {
+fn judge_run(
+    case: &RunSpec,
+    limits: HarmLimits,
+    statements: &[KeyStatement],
+) -> Result<OnRequestReport, Error> {
     let plan = &case.plan;
     let observed = ObservedRun::of(plan).expect("the run has been recorded");
     let log = observed
@@ -231,7 +231,6 @@ fn judge_run(case: &RunSpec, limits: HarmLimits) -> Result<OnRequestReport, Erro
     let mut tally = FullTally {
         plan,
         bounces: Vec::new(),
-        dials: Vec::new(),
     };
     let controlled = ControlledRun {
         run: &run,
@@ -248,12 +247,11 @@ fn judge_run(case: &RunSpec, limits: HarmLimits) -> Result<OnRequestReport, Erro
             .map(|call| call.request.period.end)
             .collect(),
         bounces: tally.bounces,
-        dials: tally.dials,
     };
 
     let mode = DiscoveryMode::of(plan.without_programs());
     let policy = TrialPolicy::on_request(limits);
-    let (failovers, recipes) = judge_failovers(&controlled, &policy, mode);
+    let (failovers, recipes) = judge_failovers(&controlled, &policy, statements, mode);
     let remarks = controlled.remarks(&policy);
     let is_ordinary_run = controlled.is_ordinary(&remarks);
 

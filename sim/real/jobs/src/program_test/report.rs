@@ -27,7 +27,7 @@ use serde_json::Value;
 use super::growth::{FailureGrowth, GrowthEvidence};
 use super::opened_files::OpenedFiles;
 use super::trial::file_name;
-use super::{BaselineFit, BlindSpot, BlindSpotKind, DiscoveryMode, SavedTrace};
+use super::{BaselineFit, BlindSpot, BlindSpotKind, DiscoveryMode, MomentCoverage, SavedTrace};
 
 /// The result of `rebound test --format json`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -86,10 +86,16 @@ pub struct TestedProgram {
     pub final_requests: Vec<String>,
     /// One entry for each failover that was not skipped.
     pub failovers: Vec<FailoverResult>,
-    /// The failovers that did not run: `replica-loss` if it was not named and the program reads
-    /// from no replica, and `moved-name` if the servers lack host names.
+    /// The failovers that did not run: those of a replica if they were not named and the program reads
+    /// from none, and those that need a feature which the servers lack.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub skipped: Vec<FailoverKind>,
+    /// The failovers that did not run because the program's commands bounce without any fault.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub untried: Vec<FailoverKind>,
+    /// The requests at which the primary has failed. Releases up to `b33b1f9` did not write it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moments: Option<MomentCoverage>,
     /// The kinds of request that take an element from a queue, or may do so in a script. The traffic
     /// does not show whether the program handled an element that it received.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -146,6 +152,11 @@ impl TestedProgram {
         self.recipes = profile.excerpts(&failed);
     }
 
+    /// Returns the folder of its saved scenarios.
+    pub fn folder(&self) -> Option<&Path> {
+        Some(Path::new(&self.replay_options.as_ref()?.folder))
+    }
+
     /// Returns the effects that its traffic cannot show.
     pub fn blind_spots(&self) -> Vec<BlindSpot> {
         if let Some(spots) = &self.blind_spots {
@@ -166,8 +177,9 @@ impl TestedProgram {
             return None;
         }
 
-        let folder = Path::new(&self.replay_options.as_ref()?.folder);
-        let file = folder.join(file_name(row.failover.name(), row.scenario.as_ref()?));
+        let file = self
+            .folder()?
+            .join(file_name(row.failover.name(), row.scenario.as_ref()?));
         Some(file.to_string_lossy().into_owned())
     }
 
@@ -201,7 +213,7 @@ pub struct FailoverResult {
     /// The fault, in a sentence or two.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub description: String,
-    /// The number of possible combinations.
+    /// The number of combinations that can add coverage.
     pub placements: u64,
     /// The number of combinations that were run.
     pub runs: u64,
@@ -300,7 +312,7 @@ pub struct TestDiagnosis {
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
     /// The name of the check, `stopped-early`, `unfinished`, `paused`, `no-failover`, `outage`,
-    /// `new-errors`, `busy-loop`, `dropped-job`, `changed-database`, `redirected-reads`,
+    /// `new-errors`, `busy-loop`, `lasting-change`, `dropped-job`, `changed-database`, `redirected-reads`,
     /// `old-data-lost`, or the option of a limit.
     pub check: String,
     /// The cause of a check's finding.
@@ -314,6 +326,16 @@ pub struct TestFinding {
     /// was lost. Missing if the same can happen at any request, as when a client is stuck.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub request_kind: String,
+    /// For a failure or a doubt about data, the most commands that it has affected in one run, by key.
+    /// An empty key is unknown.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub keys: BTreeMap<String, u64>,
+    /// The value of `--max-lost-writes`, if the finding is that limit.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub tolerated: u64,
+    /// True for a wait that did not end by itself.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_endless: bool,
     /// True if it may not be the program's fault. This tells the entries of `accepted` apart.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_doubt: bool,
@@ -350,6 +372,10 @@ pub struct TestFinding {
     pub replay: String,
     /// The command that keeps the run as a regression seed.
     pub keep: String,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 impl TestFinding {
@@ -390,6 +416,12 @@ impl TestReport {
     pub fn deployment(&self) -> String {
         self.mode
             .label(self.platform.as_ref().map(|platform| platform.name))
+    }
+
+    /// Returns a name that only the results of the same programs and deployment have.
+    pub fn file_name(&self) -> String {
+        let commands = self.programs.iter().map(|tested| &*tested.program.command);
+        file_name(&self.deployment().replace(' ', "-"), &commands.collect())
     }
 
     /// Returns the number of runs beyond the fixed ones, unless an earlier release has stored it.

@@ -80,7 +80,11 @@ impl<'a> EarlierRow<'a> {
 
     pub(crate) fn harm(self) -> Option<StoredHarm<'a>> {
         let worst = self.row.worst.as_ref()?;
-        Some(StoredHarm { worst, seeds: 1 })
+        Some(StoredHarm {
+            worst,
+            seeds: 1,
+            has_other_traffic: true,
+        })
     }
 
     fn fit(self, command: &str) -> BaselineFit {

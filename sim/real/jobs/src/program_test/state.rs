@@ -6,6 +6,7 @@ use rebound_advice::programs::ClientProfile;
 use rebound_batch::stored::RealJob;
 use rebound_batch::trials::{TrialBatch, TrialOutline};
 use rebound_sim::results::Harm;
+use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::output::NewMessage;
@@ -18,8 +19,17 @@ pub(crate) type TestCheckpointState = TrialBatch<TestReport>;
 
 fn add_new(known: &mut Vec<TestFinding>, more: &[TestFinding]) {
     for finding in more {
-        if !known.iter().any(|other| other.is_like(finding)) {
+        let is_same = |other: &&mut TestFinding| {
+            other.is_like(finding) && other.is_endless == finding.is_endless
+        };
+        let Some(same) = known.iter_mut().find(is_same) else {
             known.push(finding.clone());
+            continue;
+        };
+
+        for (key, count) in &finding.keys {
+            let most = same.keys.entry(key.clone()).or_default();
+            *most = (*most).max(*count);
         }
     }
 }
@@ -96,6 +106,22 @@ impl FailoverResult {
     }
 }
 
+/// A failover has not caused a harm that the run without a fault has too.
+fn remove_usual_harms(rows: &mut [FailoverResult]) {
+    let Some((control, others)) = rows.split_first_mut() else {
+        return;
+    };
+    if control.failover != FailoverKind::NoFault {
+        return;
+    }
+
+    for row in others {
+        let is_usual = |harm: &TestFinding| control.findings().any(|usual| usual.is_like(harm));
+        row.harms.retain(|harm| !is_usual(harm));
+        row.update_verdict();
+    }
+}
+
 pub(crate) fn report_of(state: &TestCheckpointState) -> TestReport {
     let mut report = state.outline.clone();
     report.is_finished_shard =
@@ -110,12 +136,17 @@ pub(crate) fn report_of(state: &TestCheckpointState) -> TestReport {
                 .for_each(|trial| result.add(trial));
         }
 
+        remove_usual_harms(&mut program.failovers);
+
         let mut profile = ClientProfile::new(report.mode.name());
         let trials = state.trials.iter().filter(|trial| trial.program == index);
         program.lacks_output &= trials.clone().all(|trial| trial.new_output.is_empty());
         for trial in trials {
             if let Some(seen) = &trial.profile {
                 profile.include(seen);
+            }
+            if let Some((coverage, moment)) = program.moments.as_mut().zip(trial.moment.as_ref()) {
+                coverage.add(moment);
             }
             let warnings = &mut program.program.warnings;
             warnings.extend(trial.mixed_transports.clone());

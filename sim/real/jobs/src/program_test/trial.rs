@@ -1,24 +1,24 @@
-//! Runs one combination as a trial, and gives each of its findings a scenario and commands.
+//! Runs one combination as a trial.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rebound_advice::programs::{ClientProfile, program_remedies};
+use rebound_advice::programs::ClientProfile;
 use rebound_batch::{saved_seed, trials};
-use rebound_diagnosis::exchange::{ExchangeFocus, WireExchange};
 use rebound_engine::{Duration, Time};
 use rebound_pool::Error;
 use rebound_pool::run_spec::RunSpec;
 use rebound_sim::observed::ObservedRun;
-use rebound_sim::results::{CheckId, FindingDetail, Owner, RunHarm, UnjudgedRepeat};
+use rebound_sim::results::{CheckId, RunHarm, UnjudgedRepeat};
 use rebound_sim::scenario::programs::ProgramExecution;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::{Plan, scenario_arguments};
 use rebound_stored::migrations::scenario_format::without_format;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
-use rebound_trial::facts::FindingFact;
 use rebound_trial::figures::FailoverFigures;
-use rebound_trial::judge::{ReasonKind, TrialPolicy, TrialReason, TrialRemark, TrialResult, judge};
+use rebound_trial::judge::{TrialPolicy, TrialReason, TrialRemark, TrialResult};
+use rebound_trial::lasting::LastingChange;
 use rebound_trial::measure::{MeasuredTrial, Trial};
 use rebound_trial::observation::{TrialRun, last_contact};
 use rebound_trial::output::NewMessage;
@@ -30,13 +30,11 @@ use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::combination::{Combination, WIND_DOWN};
+use super::harmed_keys::omitted_data_findings;
 use super::opened_files::OpenedFiles;
-use super::report::{TestDiagnosis, TestFinding};
+use super::report::TestFinding;
 use super::saved_test::SavedTest;
-use super::{SavedTrace, TestDeployment, TestOptions};
-
-/// The most outages that a finding stores.
-const MAX_OUTAGES: usize = 4;
+use super::{RequestMoment, SavedTrace, TestDeployment, TestOptions};
 
 /// The most new messages that a result stores.
 const MAX_MESSAGES: usize = 5;
@@ -52,6 +50,9 @@ pub struct CombinationResult {
     pub harm: Option<RunHarm>,
     pub failures: Vec<TestFinding>,
     pub doubts: Vec<TestFinding>,
+    /// The moment at which the primary failed, if the run was judged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moment: Option<RequestMoment>,
     /// The reason why the run could not test the program.
     pub not_judged: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -98,51 +99,12 @@ pub(super) fn add_new_repeats<'a>(
     }
 }
 
-fn stored_execution(run: &TrialRun) -> Option<ProgramExecution> {
+pub(super) fn stored_execution(run: &TrialRun) -> Option<ProgramExecution> {
     let execution = run.executions().next_back()?.clone();
     Some(ProgramExecution {
         dependencies: Default::default(),
         ..execution
     })
-}
-
-fn diagnose(run: &TrialRun, reason: &TrialReason, followed_for: Option<Duration>) -> TestDiagnosis {
-    let mut outages = run.outages.clone();
-    outages.sort_by_key(|outage| {
-        // A moment's delay of the client must not hide an outage that never ended.
-        let delay = outage.owned_ns(Owner::Client);
-        let is_serious = !outage.ended || delay >= Duration::secs(1).0;
-        Reverse((is_serious, delay, outage.length_ns()))
-    });
-    outages.truncate(MAX_OUTAGES);
-
-    // A finding of the servers needs no quotation of itself.
-    let is_of_servers = reason
-        .fact()
-        .is_some_and(|fact| fact.finding.owner() == Owner::Servers);
-    let server_findings = if is_of_servers {
-        Vec::new()
-    } else {
-        run.server_findings()
-    };
-
-    let focus = match reason.fact() {
-        Some(fact) => ExchangeFocus::of_finding(&fact.finding),
-        None => ExchangeFocus::at(run.began_at()),
-    };
-
-    TestDiagnosis {
-        exchange: WireExchange::of_real_client(&run.plan, focus),
-        wire: run.wire_evidence(),
-        server_findings,
-        causing_outage: outages
-            .iter()
-            .position(|outage| reason.is_symptom_of(outage)),
-        outages,
-        followed_ns: followed_for.map(|time| time.0),
-        execution: stored_execution(run),
-        traffic: run.report.traffic.first().cloned(),
-    }
 }
 
 /// Returns a name that no other scenario gets, so that a regression seed can refer to it.
@@ -166,7 +128,7 @@ impl Combination<'_> {
         Ok(case)
     }
 
-    fn finding(
+    pub(super) fn finding(
         &self,
         remark: &TrialRemark,
         options: &TestOptions,
@@ -197,6 +159,9 @@ impl Combination<'_> {
             is_doubt: remark.result == TrialResult::Inconclusive,
             subject: String::new(),
             request_kind: String::new(),
+            keys: BTreeMap::new(),
+            tolerated: 0,
+            is_endless: false,
             remedies: Vec::new(),
             diagnosis: None,
             request: reason.request().unwrap_or(&self.kind.pattern).to_owned(),
@@ -213,52 +178,6 @@ impl Combination<'_> {
             trace,
             file: case.plan.path.clone(),
         })
-    }
-
-    /// Returns the [subject](TestFinding::subject) of a remark. A stuck client is stuck at any request.
-    fn subject(&self, remark: &TrialRemark) -> Option<String> {
-        if remark.result == TrialResult::Harm {
-            return None;
-        }
-
-        let fact = remark.reason.fact()?;
-        if let Some(exit) = &fact.exit {
-            let message = exit.last_message.as_deref().unwrap_or_default();
-            return Some(FindingDetail::site_of_exit("exit", message));
-        }
-
-        self.harmed_request(fact)
-    }
-
-    /// Returns the kind of request whose data a finding has harmed.
-    fn harmed_request(&self, fact: &FindingFact) -> Option<String> {
-        let request = fact.request.as_ref()?;
-        let harms_data = matches!(
-            fact.finding.check,
-            CheckId::DuplicateWrite | CheckId::LostMessage
-        );
-        harms_data.then(|| self.control.pattern_of(request).to_owned())
-    }
-
-    /// Returns the [kind of request](TestFinding::request_kind) to which a failure is tied.
-    fn request_kind(&self, remark: &TrialRemark) -> Option<String> {
-        if remark.result != TrialResult::Failed {
-            return None;
-        }
-        if let TrialReason::WorkStopped { request, .. } = &remark.reason {
-            return Some(request.clone());
-        }
-        if let TrialReason::ChangedDatabase(change) = &remark.reason {
-            return Some(change.request.clone());
-        }
-
-        // The other failovers strike all requests, wherever they begin.
-        let drops_reply = self.failover.properties().drops_reply;
-        let harmed = remark
-            .reason
-            .fact()
-            .and_then(|fact| self.harmed_request(fact));
-        harmed.or_else(|| drops_reply.then(|| self.kind.pattern.clone()))
     }
 
     /// Executes one run of a trial, and a control if that must decide where an outage ends.
@@ -283,6 +202,7 @@ impl Combination<'_> {
         if run.has_changed_database() {
             run.excuse_chosen_databases(&self.long_control(options, &recorded)?.plan);
         }
+        run.omitted_findings = omitted_data_findings(&run, options)?;
         Ok(run)
     }
 
@@ -296,8 +216,15 @@ impl Combination<'_> {
         if measured.stopped_work().next().is_some()
             && let Some(longer) = trial.with_longer_load()
         {
-            // It takes no further control to show that a request is still missing.
             let mut followed = longer.measure(execute)?;
+            if !measured.has_time_after_outages() && !followed.has_time_after_outages() {
+                let is_pause =
+                    |silence: &RequestSilence| matches!(silence, RequestSilence::Paused(_));
+                measured.silences.retain(|(_, silence)| is_pause(silence));
+                return Ok(measured);
+            }
+
+            // It takes no further control to show that a request is still missing.
             if followed.lacks_work_of(&measured) {
                 return Ok(measured);
             }
@@ -361,6 +288,23 @@ impl Combination<'_> {
         Ok(silences)
     }
 
+    /// Compares the traffic after the recovery with that of the same time without the fault.
+    pub(super) fn lasting_changes(
+        &self,
+        options: &TestOptions,
+        run: &TrialRun,
+    ) -> Result<Vec<LastingChange>, Error> {
+        let traffic = run.late_traffic();
+        let is_suspect = !traffic.changes_from(self.control.late_traffic).is_empty();
+        if self.kind.works_until.is_none() || !is_suspect || !run.has_settled() {
+            return Ok(Vec::new());
+        }
+
+        // The first control was shorter, so the program may have done the same without a fault.
+        let control = trials::observe(&self.long_control(options, &run.plan)?)?;
+        Ok(traffic.changes_from(control.late_traffic()))
+    }
+
     /// Returns a run of the program that lasts as long as `plan`, but has no faults.
     fn long_control(&self, options: &TestOptions, plan: &Plan) -> Result<RunSpec, Error> {
         self.control.long_controls.of(plan, |scenario| {
@@ -396,14 +340,14 @@ impl Combination<'_> {
         })
     }
 
-    fn opened_files(&self, options: &TestOptions, runs: &[TrialRun]) -> Option<OpenedFiles> {
+    fn opened_files(&self, runs: &[TrialRun]) -> Option<OpenedFiles> {
         let control = self.control.files.as_ref()?;
         let executions = runs.iter().flat_map(TrialRun::executions);
         let mut files =
             control.further_files(executions.flat_map(|execution| &execution.dependencies.files));
 
         // Only a program's first combination stores the files of the control.
-        if self.round == 0 && options.supported_failovers().next() == Some(self.failover) {
+        if self.is_fixed && self.control.failovers.first() == Some(&self.failover) {
             files.include(control);
         }
         Some(files)
@@ -460,6 +404,7 @@ impl Combination<'_> {
             harm: None,
             failures: Vec::new(),
             doubts: Vec::new(),
+            moment: None,
             not_judged: None,
             harms: Vec::new(),
             unjudged_repeats: Vec::new(),
@@ -467,7 +412,7 @@ impl Combination<'_> {
             scenario: Some(scenario.clone()),
             trace: None,
             execution: None,
-            files: self.opened_files(options, &[]),
+            files: self.opened_files(&[]),
             profile: None,
             mixed_transports: None,
         };
@@ -517,122 +462,12 @@ impl Combination<'_> {
         result.mixed_transports = first
             .executions()
             .find_map(|execution| execution.dependencies.mixed_transports.clone());
-        result.files = self.opened_files(options, &measured.runs);
+        result.files = self.opened_files(&measured.runs);
         let repeats = measured.runs.iter().flat_map(TrialRun::unjudged_repeats);
         add_new_repeats(&mut result.unjudged_repeats, repeats);
 
         let habits = self.habits(options, first, works_until)?;
         self.add_judgement(&mut result, options, &measured, habits)?;
         Ok(result)
-    }
-
-    /// Judges a measured trial, and stores the first remark of each kind.
-    fn add_judgement(
-        &self,
-        result: &mut CombinationResult,
-        options: &TestOptions,
-        measured: &MeasuredTrial,
-        habits: ProgramHabits,
-    ) -> Result<(), Error> {
-        let mut facts = measured.facts(habits);
-        facts.failed_hand_over = measured.runs[0].describe_failed_hand_over(self.failover);
-        let judgement = judge(&facts, &TrialPolicy::test(options.limits));
-
-        // One repeated run for each kind of failure shows whether the program is deterministic.
-        if let Some(failure) = judgement.reasons(TrialResult::Failed).next() {
-            let run = &measured.runs[failure.run()];
-            let version = options.deployment.version;
-            let case = RunSpec::new(Arc::clone(&run.plan), version, options.seed);
-            let kind = (failure.kind().name(), failure.cause().to_owned());
-            let repetitions = &self.control.repetitions;
-            repetitions.get(kind, || case.reproduce(&run.report))?;
-        }
-
-        for remark in judgement.explained() {
-            // A miss is a run that proved nothing. It is no finding, because another combination
-            // may meet the program.
-            if let TrialReason::Missed(miss) = &remark.reason {
-                if !measured.has_fault_stopped_program(&facts) {
-                    result.not_judged.get_or_insert_with(|| miss.to_string());
-                }
-            } else {
-                self.add_remark(result, remark, options, measured)?;
-            }
-        }
-
-        // The figures of a miss would pass for those of a harmless failover.
-        let is_harmed = !result.failures.is_empty() || measured.figures.shows_harm();
-        if is_harmed || result.not_judged.is_none() {
-            result.figures = Some(facts.reported_figures());
-            result.harm = Some(measured.runs[0].harm());
-        }
-        Ok(())
-    }
-
-    fn add_remark(
-        &self,
-        result: &mut CombinationResult,
-        remark: &TrialRemark,
-        options: &TestOptions,
-        measured: &MeasuredTrial,
-    ) -> Result<(), Error> {
-        let list = match remark.result {
-            TrialResult::Failed => &mut result.failures,
-            TrialResult::Inconclusive | TrialResult::NotTested => &mut result.doubts,
-            TrialResult::Accepted | TrialResult::Harm | TrialResult::Ok => &mut result.harms,
-        };
-
-        let reason = &remark.reason;
-        let subject = self.subject(remark).unwrap_or_default();
-        let request_kind = self.request_kind(remark).unwrap_or_default();
-        let is_known = list.iter().any(|known| {
-            known.kind() == Some(reason.kind())
-                && known.cause == reason.cause()
-                && known.subject == subject
-                && known.request_kind == request_kind
-        });
-        if is_known {
-            return Ok(());
-        }
-
-        // Only the first run was followed with a longer load.
-        let followed_for = if reason.run() == 0 {
-            measured.followed_for
-        } else {
-            None
-        };
-
-        let run = &measured.runs[reason.run()];
-        let mut profile = self.control.profile.clone();
-        profile.add_run(run);
-        if remark.result == TrialResult::Failed {
-            let combined = result.profile.get_or_insert_with(|| profile.clone());
-            combined.include(&profile);
-        }
-
-        let remedies = if remark.result > TrialResult::Accepted {
-            program_remedies(run, reason, &profile)
-        } else {
-            Vec::new()
-        };
-
-        let trace = Some(SavedTrace::of(run, options));
-        let mut finding = self.finding(remark, options, &run.plan.written, trace)?;
-        // A client that is stuck without a command lacks the request that it no longer sends.
-        if reason.kind() == ReasonKind::Check(CheckId::StuckClient)
-            && reason.request().is_none()
-            && let Some(request) = measured.stopped_work().next()
-        {
-            request.clone_into(&mut finding.request);
-        }
-
-        list.push(TestFinding {
-            remedies,
-            subject,
-            request_kind,
-            diagnosis: Some(diagnose(run, reason, followed_for)),
-            ..finding
-        });
-        Ok(())
     }
 }

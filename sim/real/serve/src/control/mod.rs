@@ -35,6 +35,9 @@ use crate::resp::{RequestReader, RespFrame, RespVersion};
 pub(crate) const CONTROL_ADDRESS: SocketAddrV4 =
     SocketAddrV4::new(Ipv4Addr::new(203, 0, 113, 1), 6379);
 
+/// The most kinds of request that the error for a pattern without a match lists.
+const MAX_PASSED_REQUESTS: usize = 8;
+
 /// The index of a program, and one of its sockets.
 type ControlSocket = (usize, u32);
 
@@ -52,6 +55,8 @@ pub(crate) struct FailoverController {
     /// The time since which the first of them has waited.
     blocked_since: Time,
     armed: Option<(FailoverKind, RequestTrigger)>,
+    /// The patterns of the first kinds of request since that failover was armed.
+    passed_requests: Vec<String>,
     /// The failovers since the last repair.
     active: Vec<ActiveFailover>,
     repair: Option<RepairProgress>,
@@ -81,6 +86,7 @@ impl FailoverController {
             queue: VecDeque::new(),
             blocked_since: Time::NEVER,
             armed: None,
+            passed_requests: Vec::new(),
             active: Vec::new(),
             repair: None,
             last_slot: None,
@@ -112,15 +118,20 @@ impl FailoverController {
     /// Fails if a failover is armed, and so has not fired yet.
     fn unfired(&self) -> ControlResult {
         match &self.armed {
-            Some((kind, trigger)) => Err(ControlError::NotFired(*kind, trigger.pattern.clone())),
+            Some((kind, trigger)) => Err(ControlError::NotFired(
+                *kind,
+                trigger.pattern.clone(),
+                self.passed_requests.clone(),
+            )),
             None => Ok(()),
         }
     }
 
     /// Moves the current test to the log, and disarms its failover. The next test keeps the name.
     fn close_test(&mut self) {
-        if let Some((kind, trigger)) = self.armed.take() {
-            let error = ControlError::NotFired(kind, trigger.pattern);
+        if let Err(error) = self.unfired()
+            && let Some((kind, _)) = self.armed.take()
+        {
             self.test.unfired = Some((kind.name(), error.to_string()));
         }
 
@@ -219,6 +230,7 @@ impl FailoverController {
                 self.unfired()?;
                 ready!(self.repair(run, RepairGoal::NextFailover))?;
                 self.armed = Some((*kind, trigger.clone()));
+                self.passed_requests.clear();
             }
             ControlCommand::WaitRecovered => return self.wait_recovered(run),
             ControlCommand::Teardown => {
@@ -267,7 +279,15 @@ impl FailoverController {
             return;
         };
         let is_in_test_body = self.test.ended_at.is_none() && self.test.teardown_at.is_none();
-        if !is_in_test_body || trigger.stage != stage || !trigger.matches(request, node) {
+        if !is_in_test_body {
+            return;
+        }
+        if trigger.stage != stage || !trigger.matches(request, node) {
+            let pattern = request.pattern();
+            let passed = &mut self.passed_requests;
+            if passed.len() < MAX_PASSED_REQUESTS && !passed.contains(&pattern) {
+                passed.push(pattern);
+            }
             return;
         }
 

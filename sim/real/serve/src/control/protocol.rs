@@ -44,8 +44,8 @@ pub(super) enum ControlError {
     },
     #[error("{} happens between a request and its reply: expected DURING", .0.name())]
     Stage(FailoverKind),
-    #[error("{} was armed for {}, but no request has matched (topology queries do not count)", .0.name(), quoted(.1))]
-    NotFired(FailoverKind, String),
+    #[error("{} was armed for {}, but no request has matched ({})", .0.name(), quoted(.1), describe_requests(.2))]
+    NotFired(FailoverKind, String, Vec<String>),
     #[error(
         "the failovers of the previous test are still in effect: send RESET, and run one test at a time"
     )]
@@ -146,5 +146,13 @@ impl ControlCommand {
             [only] => arm(format!("* {}", join(arguments)), *only),
             _ => Self::Failover(kind, arguments.first().map(|key| HashSlot::of(key))),
         })
+    }
+}
+
+fn describe_requests(patterns: &[String]) -> String {
+    if patterns.is_empty() {
+        "none came, and topology queries do not count".to_owned()
+    } else {
+        format!("these came: {}", patterns.join(", "))
     }
 }

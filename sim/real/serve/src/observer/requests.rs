@@ -193,6 +193,7 @@ impl TrafficObserver {
             risk,
             error: self.error_of(attempt).map(str::to_owned),
             is_refused: attempt.has_failed(),
+            is_unanswered: attempt.outcome == AttemptOutcome::Unanswered && !attempt.is_wait(),
             failed_or_empty: has_failed || consumed_nothing,
         }
     }

@@ -4,6 +4,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use itertools::Itertools;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::ClientId;
@@ -32,6 +33,7 @@ use super::{
     slot_maps, untouched,
 };
 use crate::bridge::{ModelledRequestState, RealClientBridge, ReplayClientIo};
+use crate::classify::ReplyMeaning;
 use crate::commands::ServerKind;
 use crate::config::SessionConfig;
 use crate::observer::{AttemptId, RequestAttempt, TrafficObserver};
@@ -321,6 +323,25 @@ impl RecordedClients for JudgedRecording {
                 .facts
                 .describe(self.last_attempt(client, command)?),
         )
+    }
+
+    fn written_keys(&self, client: ClientId, command: u32) -> Vec<String> {
+        let facts = &self.commands.facts;
+        let Some(command) = self.commands.numbered(client, command) else {
+            return Vec::new();
+        };
+
+        let attempts = self.commands.attempts_of(command);
+        let executions = attempts.iter().filter_map(|id| facts.executions.get(id));
+        let writes = executions
+            .flat_map(|execution| &execution.parts)
+            .filter(|part| part.meaning != ReplyMeaning::Read);
+        let requests = writes.map(|part| part.request);
+
+        let last = facts.attempt(command.last);
+        let whole = (last.kind != CommandKind::Exec).then_some(last.request);
+        let keys = requests.chain(whole).filter_map(|id| facts.texts.key(id));
+        keys.unique().map(str::to_owned).collect()
     }
 
     fn command_key(&self, client: ClientId, command: u32) -> Option<&str> {

@@ -339,6 +339,11 @@ impl ScenarioDraft {
         self.document["budget"]["max_reconnects"] = count.into();
     }
 
+    /// Sets `within` of the check `stuck-client`.
+    pub fn set_time_to_recover(&mut self, within: Duration) {
+        self.document["checks"]["stuck-client"]["within"] = json!(within);
+    }
+
     /// Sets `max_opened` of the check `connection-storm`, unless the scenario states it.
     pub fn set_default_storm_limit(&mut self, max_opened: u64) {
         let limit = &mut self.document["checks"]["connection-storm"]["max_opened"];

@@ -75,6 +75,8 @@ pub struct ProgramRequest {
     pub failed_or_empty: bool,
     /// True if it was redirected, or failed as it would not on a healthy primary.
     pub is_refused: bool,
+    /// True if it does not block, and its client gave it up or ended without a reply.
+    pub is_unanswered: bool,
     /// The start of its error reply, without the dash.
     pub error: Option<String>,
 }

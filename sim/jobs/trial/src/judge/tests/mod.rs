@@ -124,6 +124,7 @@ fn end_at_redirect(facts: &mut TrialFacts, is_ignored: bool) {
     let churn = facts.churn.get_or_insert_default();
     if is_ignored {
         churn.ignored_redirects.push(ProgramRequest {
+            is_unanswered: false,
             command: "SET".into(),
             key: "k".into(),
             qualifier: String::new(),

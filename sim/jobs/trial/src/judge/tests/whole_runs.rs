@@ -84,6 +84,7 @@ fn measure(edit: Edit) -> MeasuredTrial {
         let end = 10 + plan.timeline[0].action.duration().unwrap().0 / SECOND;
         let mut run = TrialRun {
             database_changes: Vec::new(),
+            omitted_findings: Vec::new(),
             plan,
             report: from_value(report.clone()).unwrap(),
             outages: Vec::new(),

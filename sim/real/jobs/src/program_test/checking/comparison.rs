@@ -28,10 +28,11 @@ pub(super) fn compare_with_entry(
     let expected = entry.expected_test_result();
     let worse_failures = worse_in(&expected, row);
 
-    let stored = entry
-        .test_harm
-        .as_ref()
-        .map(|worst| StoredHarm { worst, seeds: 1 });
+    let stored = entry.test_harm.as_ref().map(|worst| StoredHarm {
+        worst,
+        seeds: 1,
+        has_other_traffic: true,
+    });
     let harm_changes = |further: &[FailoverResult]| {
         let changes = stored.map(|stored| row.harm_changes_since(stored, further));
         changes.unwrap_or_default()

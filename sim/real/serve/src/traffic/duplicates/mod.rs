@@ -53,8 +53,8 @@ fn classify(effect: RepetitionEffect, is_misled: bool, is_certain: bool) -> Opti
 
     if is_certain {
         Some((cause, owner))
-    } else if owner == Owner::Scenario {
-        // It does not matter whether a harmless repetition was a resend or a new command.
+    } else if owner == Owner::Scenario || matches!(effect, NoWrite | SameData) {
+        // It does not matter to the data whether this repetition was a resend or a new command.
         None
     } else {
         Some((Cause::IdenticalRequests, Owner::Unknown))

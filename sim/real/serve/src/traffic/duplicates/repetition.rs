@@ -174,7 +174,7 @@ impl<'a> RepeatedCommand<'a> {
 
         let mut change =
             replies::compare(self.execution(self.executed[0])?, self.execution(answered)?)?;
-        if self.is_read_back() || self.is_awaited() {
+        if self.is_read_back() || self.is_awaited() || self.is_ignored() {
             change.is_misleading = false;
         }
         Some(change)
@@ -217,6 +217,42 @@ impl<'a> RepeatedCommand<'a> {
             .filter(|next| self.all.owner_of(next) == self.all.owner_of(answered))
             .take_while(|next| is_same(next))
             .any(|next| is_grant(&next))
+    }
+
+    /// Returns whether the write was declined, and its caller went on with the same other work as
+    /// after a granted one. A caller that fills a cache does so, and one that claims a job does not.
+    fn is_ignored(&self) -> bool {
+        let facts = &self.all.facts;
+        let answered = facts.attempt(self.command.last);
+        if !answered.writes.is_empty() {
+            return false;
+        }
+
+        let own = facts.describe(answered).pattern();
+        let Some(next) = self.next_pattern(self.command.last) else {
+            return false;
+        };
+        let is_granted = |attempt: &RequestAttempt| {
+            attempt.kind == answered.kind
+                && attempt.is_served()
+                && !attempt.writes.is_empty()
+                && facts.describe(attempt).pattern() == own
+        };
+        let attempts = (0..).zip(&facts.attempts);
+        let mut granted = attempts.filter(|(_, attempt)| is_granted(attempt));
+        next != own && granted.any(|(id, _)| self.next_pattern(id).as_ref() == Some(&next))
+    }
+
+    /// Returns the pattern of the request with which a thread went on after an attempt.
+    fn next_pattern(&self, id: AttemptId) -> Option<String> {
+        let facts = &self.all.facts;
+        let attempt = facts.attempt(id);
+        let next = facts.attempts[id as usize + 1..].iter().find(|next| {
+            next.begun >= attempt.ended
+                && next.thread == attempt.thread
+                && self.all.owner_of(next) == self.all.owner_of(attempt)
+        })?;
+        Some(facts.describe(next).pattern())
     }
 
     /// Returns whether a script has recognized each repetition. It may still count or log that, as

@@ -37,6 +37,9 @@ public @interface ReboundTest {
     /** The most lost writes in one failover, or -1 for no limit. */
     long maxLostWrites() default -1;
 
+    /** The harm that some keys may suffer, such as {@code "duplicate-write:visits:*"}. */
+    String[] accept() default {};
+
     /** The virtual time after which a test that hangs fails, including its start-up. */
     int timeoutSeconds() default 300;
 

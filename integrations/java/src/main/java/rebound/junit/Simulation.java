@@ -137,6 +137,9 @@ final class Simulation {
         if (settings.maxLostWrites() != -1) {
             command.add("--max-lost-writes=" + settings.maxLostWrites());
         }
+        for (String statement : settings.accept()) {
+            command.add("--accept=" + statement);
+        }
         command.addAll(List.of(settings.arguments()));
 
         Path java = Path.of(System.getProperty("java.home"), "bin", "java");
