@@ -269,10 +269,18 @@ impl FittedRecipe {
         };
 
         let result = row.result(symptom, &self.usage);
-        if symptom == RecipeSymptom::Stuck && self.timeout_note().is_some() {
+        if symptom != RecipeSymptom::RepeatedWrite && self.timeout_note().is_some() {
             result.max(ScorecardResult::Unmeasured)
         } else {
             result
+        }
+    }
+
+    fn cures(&self, failover: &str, symptom: RecipeSymptom) -> bool {
+        match self.scorecard_result(failover, symptom) {
+            ScorecardResult::Fixed => true,
+            ScorecardResult::Absent => symptom == RecipeSymptom::Unanswered,
+            ScorecardResult::Unmeasured | ScorecardResult::Remains => false,
         }
     }
 
@@ -298,13 +306,7 @@ impl FittedRecipe {
             let failovers = failovers.join(", ");
             sentences.push(match result {
                 ScorecardResult::Fixed => {
-                    let limit = self.outage_limit_seconds();
-                    let option =
-                        limit.map(|seconds| format!(" Test it with --max-outage {seconds}s."));
-                    format!(
-                        "In the scorecard, the recipe fixes {failovers}{scope}.{}",
-                        option.unwrap_or_default()
-                    )
+                    format!("In the scorecard, the recipe fixes {failovers}{scope}.")
                 }
                 // Another program's pass says nothing about this one, unless the releases differ.
                 ScorecardResult::Absent if self.outdated_version(tested).is_none() => continue,
@@ -359,6 +361,15 @@ impl FittedRecipe {
         notes.push(self.scorecard_note(&by_result));
         notes.retain(|note| !note.is_empty());
 
+        let helps = failed.iter().any(|(failover, symptoms)| {
+            symptoms
+                .iter()
+                .any(|symptom| self.cures(failover, *symptom))
+        });
+        if helps && let Some(seconds) = self.outage_limit_seconds() {
+            notes.push(format!("Test the recipe with --max-outage {seconds}s."));
+        }
+
         // A library that cannot follow REDIRECT fails in that mode, where no scorecard has run it.
         let remaining = by_result
             .remove(&ScorecardResult::Remains)
@@ -374,15 +385,9 @@ impl FittedRecipe {
         let older_version = self.outdated_version(tested).map(|installed| {
             format!("The program runs {name} {installed}, and the scorecard tested {tested}.")
         });
-        let cures = |(failover, symptoms): &(&str, Vec<RecipeSymptom>)| {
-            let mut results = symptoms
-                .iter()
-                .map(|one| self.scorecard_result(failover, *one));
-            results.any(|result| result == ScorecardResult::Fixed)
-        };
 
         RecipeExcerpt {
-            helps: failed.iter().any(cures),
+            helps,
             older_version,
             options: self.priced_options(),
             ..self.excerpt_with(notes)

@@ -14,6 +14,9 @@ const TABLE: &str = include_str!("../scorecard.tsv");
 pub enum RecipeSymptom {
     /// The client is not served after the servers have recovered.
     Stuck,
+    /// It is stuck because it waits for a node that does not answer. The timeouts of a recipe that
+    /// passes cure that, even if the tested release passes with its defaults too.
+    Unanswered,
     /// A write is executed twice.
     RepeatedWrite,
 }
@@ -99,10 +102,14 @@ impl ScorecardRow {
     }
 
     pub fn result(&self, symptom: RecipeSymptom, usage: &RecipeUse) -> ScorecardResult {
+        let scored = match symptom {
+            RecipeSymptom::Stuck | RecipeSymptom::Unanswered => RecipeSymptom::Stuck,
+            RecipeSymptom::RepeatedWrite => symptom,
+        };
         let has_symptom = |outcomes: &[ScoredOutcome]| {
             outcomes
                 .iter()
-                .any(|outcome| outcome.symptom_for(usage) == Some(symptom))
+                .any(|outcome| outcome.symptom_for(usage) == Some(scored))
         };
 
         if has_symptom(&self.recipe) {

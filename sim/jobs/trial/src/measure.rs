@@ -250,7 +250,9 @@ fn follow_program<E>(
 
     // The longer run must show the whole wait, or the program's fault would vanish with it.
     let shows_wait = continued.count() > 0;
-    if shows_wait && longer.is_complete() && !longer.has_open_outage() {
+    let mut idle_periods = longer.idle_periods.iter();
+    let was_idle = idle_periods.any(|period| period.contains(&run.plan.limits.load_until));
+    if (shows_wait || was_idle) && longer.is_complete() && !longer.has_open_outage() {
         *run = longer;
     }
     Ok(length)

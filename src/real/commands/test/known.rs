@@ -53,7 +53,9 @@ impl<'a> KnownFailures<'a> {
                     .iter()
                     .all(|failure| failure.remedies.is_empty())
         };
-        if !flagged.all(is_past_help) {
+        // No baseline lets a program pass that was not tested.
+        let is_untested = report.programs.iter().any(|one| !one.untried.is_empty());
+        if is_untested || !flagged.all(is_past_help) {
             return None;
         }
 

@@ -42,6 +42,11 @@ const PLAIN_CAUSES: [(Cause, &str); 7] = [
 
 /// Returns the harm of a finding in one sentence, if its own explanation has more than that.
 pub(super) fn plain_cause(finding: &TestFinding) -> Option<&'static str> {
+    // These sentences leave no doubt.
+    if finding.is_doubt {
+        return None;
+    }
+
     let is_own =
         |cause: Cause| cause.name() == finding.cause && cause.check().name() == finding.check;
     let found = PLAIN_CAUSES.iter().find(|(cause, _)| is_own(*cause));

@@ -4,6 +4,7 @@ use itertools::Itertools;
 use rebound_cli::render::text::format::{count, grouped};
 use rebound_cli::render::text::trial;
 use rebound_real_jobs::program_test::{FailoverResult, RequestMoment, TestReport};
+use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_trial::catalogue::TrialCommand;
@@ -31,7 +32,7 @@ fn describe_runs(report: &TestReport) -> String {
     )
 }
 
-/// Returns the coverage in one paragraph.
+/// Returns the coverage in one paragraph. The moments qualify a pass, so a failure omits them.
 pub(super) fn brief(report: &TestReport) -> String {
     let mut runs = describe_runs(report);
     if report.depends_on_clock
@@ -45,7 +46,9 @@ pub(super) fn brief(report: &TestReport) -> String {
     }
 
     let mut sentences = vec![runs + "."];
-    sentences.extend(describe_moments(report, MAX_NAMED));
+    if report.verdict != Verdict::Flagged {
+        sentences.extend(describe_moments(report, MAX_NAMED));
+    }
     escape(&sentences.join(" "))
 }
 

@@ -20,6 +20,28 @@ fn advice(settings: &str, exit_code: i32) -> String {
     )
 }
 
+/// Returns the verbose report, which has a recipe even if the scorecard does not show that it helps.
+#[track_caller]
+fn details(settings: &str) -> String {
+    let command = format!("{TEST} --verbose -- python3 -S patient.py {settings}");
+    output(&lab(), &command, 1)
+}
+
+#[test]
+fn a_recipe_that_is_not_known_to_help_gives_way_to_a_statement() {
+    let command = "test --version 9.1 --max-time 0 --failover frozen-primary \
+                   -- python3 -S patient.py library=Lettuce version=7.0.0";
+    let text = output(&lab(), command, 1);
+    assert_in_order(
+        &text,
+        &[
+            "The program runs Lettuce 7.0.0, and the scorecard tested",
+            "--accept frozen-primary:no-recovery",
+        ],
+    );
+    assert!(!text.contains("Options for"), "{text}");
+}
+
 #[test]
 fn a_failure_gets_each_option_once_with_its_price_and_the_timeout_cures_it() {
     let text = advice("library=redis-py block=3", 1);
@@ -45,7 +67,7 @@ fn a_failure_gets_each_option_once_with_its_price_and_the_timeout_cures_it() {
 #[test]
 fn a_call_without_a_limit_gets_keepalive_instead_of_a_timeout() {
     assert_in_order(
-        &advice("library=redis-py block=0", 1),
+        &details("library=redis-py block=0"),
         &[
             "without a limit",
             "no comparable run for silent-host",
@@ -58,7 +80,7 @@ fn a_call_without_a_limit_gets_keepalive_instead_of_a_timeout() {
 #[test]
 #[ignore = "large: waits out a timeout of 405 s"]
 fn a_long_blocking_call_is_told_to_block_for_less() {
-    let text = advice("library=redis-py block=400 read=405 connect=5", 1);
+    let text = details("library=redis-py block=400 read=405 connect=5");
     assert_in_order(&text, &["405 s. Shorten that call", "TCP_KEEPIDLE"]);
 }
 
@@ -68,7 +90,11 @@ fn the_settings_that_the_traffic_shows_are_marked() {
     assert_in_order(&text, &["[timeout]", "[dead-connection, seems to be set]"]);
 
     let program = "python3 -S patient.py library=redis-py read=5";
-    let text = output(&lab(), &format!("{TEST} --max-outage 3s -- {program}"), 1);
+    let text = output(
+        &lab(),
+        &format!("{TEST} --max-outage 3s --verbose -- {program}"),
+        1,
+    );
     assert_in_order(&text, &["[timeout, seems to be set]", "[connect]"]);
 }
 
@@ -96,7 +122,7 @@ fn a_framework_gets_its_own_settings_and_a_timeout_above_its_longest_block() {
 
 #[test]
 fn a_failure_that_the_recipe_keeps_is_a_fault_of_the_library() {
-    let command = "test --version 9.1 --max-time 0 --failover frozen-primary \
+    let command = "test --verbose --version 9.1 --max-time 0 --failover frozen-primary \
                    -- python3 -S patient.py library=Lettuce version=7.0.0";
     let text = output(&lab(), command, 1);
     assert_in_order(
@@ -106,7 +132,6 @@ fn a_failure_that_the_recipe_keeps_is_a_fault_of_the_library() {
             "No option makes Lettuce leave a frozen server",
         ],
     );
-    assert!(!text.contains("try that release"), "{text}");
 }
 
 #[test]

@@ -66,7 +66,7 @@ fn assert_test(lab: &Lab, options: &str, code: i32, expected: &[&str]) {
 #[test]
 fn a_failure_has_its_phases_a_tested_setting_and_can_be_accepted() {
     let lab = lab("hangs");
-    let accepted = "--failover silent-host --accept silent-host:stuck-client";
+    let accepted = "--failover silent-host --accept silent-host:no-recovery";
     assert_test(
         &lab,
         "--failover silent-host --verbose",
@@ -86,8 +86,8 @@ fn a_failure_has_its_phases_a_tested_setting_and_can_be_accepted() {
     assert_test(
         &lab,
         &format!("{accepted} --max-outage 9s"),
-        1,
-        &["FAILED: --max-outage"],
+        0,
+        &["1 accepted"],
     );
     assert_test(&lab, "--accept crash:stuck", 2, &["stuck-client"]);
     restyle(&lab, "");
@@ -244,7 +244,7 @@ fn a_resumed_test_notices_a_changed_module() {
         &lab,
         options,
         0,
-        &["reused from the checkpoint: 1 of crash"],
+        &["reused from the checkpoint: 2 of crash"],
     );
     restyle(&lab, "edited");
     assert_test(&lab, options, 0, &["style.py has changed"]);

@@ -8,6 +8,7 @@ mod architectures;
 mod bounced_clients;
 mod check;
 mod client_mistakes;
+pub mod contracts;
 mod effects;
 mod evidence;
 pub mod exchanges;

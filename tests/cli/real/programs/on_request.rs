@@ -272,8 +272,8 @@ fn only_the_body_of_a_test_meets_the_failover() {
 
 #[test]
 fn a_clean_up_does_not_end_an_outage() {
-    let texts = ["ends before it recovers"];
-    assert_prints("--max-outage 5s", "recovers_only_in_teardown", 3, &texts);
+    let texts = [">0.3s", "ends before it recovers"];
+    assert_prints("--max-outage 5s", "recovers_only_in_teardown", 0, &texts);
 }
 
 #[test]

@@ -28,7 +28,7 @@ fn a_correct_client_survives_every_failover_in_every_mode() {
             ("dns", 16),
             ("standalone", 15),
             ("sentinel", 19),
-            ("cluster", 21),
+            ("cluster", 22),
         ],
     ) {
         let result = report(
@@ -40,13 +40,14 @@ fn a_correct_client_survives_every_failover_in_every_mode() {
         assert_eq!(rows.len(), failovers);
         for row in rows {
             let runs = row["runs"].as_u64().unwrap();
+            let placements = row["placements"].as_u64().unwrap();
             match row["failover"].as_str().unwrap() {
                 "slow-hand-over" => assert_eq!(runs, 2, "{row}"),
                 // Each write loses its reply, but the reads do not.
-                "lost-reply" | "closed-connection" => assert!(
-                    runs >= 3 && Some(runs) < row["placements"].as_u64(),
-                    "{row}"
-                ),
+                "lost-reply" | "closed-connection" => {
+                    assert!(runs >= 3 && runs < placements, "{row}")
+                }
+                "crash" => assert!(runs >= 6, "{row}"),
                 _ => assert_eq!(runs, 1, "{row}"),
             }
         }

@@ -86,11 +86,12 @@ fn a_dead_worker_costs_one_repetition_and_no_longer_control() {
         *launcher.executions.lock().unwrap(),
         [
             "dns 11s",
-            "dns-planned 24s",
-            "control 24s",
-            "dns-planned 69s",
-            "dns-planned 24s",
+            "dns-planned 16s",
+            "control 16s",
+            "dns-planned 61s",
+            "dns-planned 16s",
             "dns-silent-host 24s",
+            "control 24s",
             "dns-silent-host 69s",
         ]
     );

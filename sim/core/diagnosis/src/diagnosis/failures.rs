@@ -227,6 +227,10 @@ impl<'a> ClientView<'a> {
         // A client of a former primary has missed the failover, and has not chosen a replica.
         let was_primary = node.history.demoted_at.is_some()
             || state.plan.nodes[usize::from(id.0)].replica_of.is_none();
+        if self.policy.is_none() && failure.is_error("LOADING") && !was_primary {
+            let obstacle = state.obstacle_at(id, self.requests)?;
+            return Some(Stale(Staleness::UnavailableReplica(id, obstacle)));
+        }
         if self.policy.is_none() && !state.is_running(id) && !was_primary {
             return Some(Stale(Staleness::LostReplica(id)));
         }

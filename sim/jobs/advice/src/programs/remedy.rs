@@ -51,9 +51,17 @@ const REPLACE_SERVERS: &str = "The client did fetch the slot map, but the server
 const WITHOUT_RECIPE: &str = "Rebound has no recipe for this client. \
     docs/programs.md#configure-your-client lists the settings that any client needs.";
 
-/// Returns the symptom under which the scorecard would count a failure of this kind.
-pub fn recipe_symptom(kind: ReasonKind) -> Option<RecipeSymptom> {
-    if kind == ReasonKind::Check(CheckId::StuckClient) {
+/// Returns the symptom under which the scorecard would count a failure of this kind, in a run with
+/// these `outages`.
+pub fn recipe_symptom(kind: ReasonKind, outages: &[ExplainedOutage]) -> Option<RecipeSymptom> {
+    let is_stuck = kind == ReasonKind::Check(CheckId::StuckClient);
+    let phases = outages.iter().flat_map(|outage| &outage.phases);
+    let longest = phases.max_by_key(|phase| phase.length_ns);
+    let lacks_timeout = longest.is_some_and(|phase| phase.remedy == Some(ClientRemedy::SetTimeout));
+
+    if is_stuck && lacks_timeout {
+        Some(RecipeSymptom::Unanswered)
+    } else if is_stuck {
         Some(RecipeSymptom::Stuck)
     } else if kind == ReasonKind::Check(CheckId::DuplicateWrite) {
         Some(RecipeSymptom::RepeatedWrite)

@@ -3,12 +3,12 @@
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::{Accepted, Primary};
 use rebound_scenario::scenario::Plan;
-use rebound_scenario::scenario::steps::{ActionSpec, ReshardSpec, StepSpec};
+use rebound_scenario::scenario::steps::{ActionSpec, PathOutageSpec, ReshardSpec, StepSpec};
 use rebound_server::valkey::NodeId;
 
 use super::{FailoverScript, OTHER_PRIMARY, ScriptOrMisfit};
 use crate::site::{FailoverSite, RestartPolicy};
-use crate::steps::{after, command, first, once};
+use crate::steps::{after, command, first, once, path, then};
 
 /// The time for which requests are redirected with `ASK` before the slot changes its owner.
 const HOLD: Duration = Duration::secs(3);
@@ -73,13 +73,17 @@ impl FailoverSite<'_> {
     /// Until the target has it too, the two nodes redirect to each other.
     pub(super) fn source_first_migration(&self) -> FailoverScript {
         let assign = format!("CLUSTER SETSLOT request/slot NODE {OTHER_PRIMARY}");
+        let hold = OPEN_SLOT_TIME.times(2);
+
+        // Since Valkey 8.0, the target takes the slot once it hears that the source has given it up.
+        let stall = ActionSpec::Clog(PathOutageSpec {
+            both_ways: true,
+            ..path(self.primary, &[OTHER_PRIMARY], OPEN_SLOT_TIME)
+        });
         let steps = vec![
-            first(reshard(
-                self.primary,
-                OTHER_PRIMARY,
-                OPEN_SLOT_TIME.times(2),
-            )),
-            after(OPEN_SLOT_TIME, command(self.primary, assign)),
+            first(reshard(self.primary, OTHER_PRIMARY, hold)),
+            after(OPEN_SLOT_TIME, stall),
+            then(command(self.primary, assign)),
         ];
 
         let description = "The request's slot moves to another shard. Its source gives it up 1 s \

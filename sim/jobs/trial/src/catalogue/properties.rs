@@ -55,8 +55,8 @@ pub struct FailoverProperties {
     pub needs_replica: bool,
     /// True if it needs a primary without slots, which `test` adds to a cluster that has none.
     pub needs_empty_primary: bool,
-    /// True if a restarted node must take [`LOAD_TIME`](super::LOAD_TIME) to load its data.
-    pub needs_slow_start: bool,
+    /// True if a restarted replica must need a full resync that it loads for [`super::LOAD_TIME`].
+    pub needs_slow_resync: bool,
     pub addressing: NodeAddressing,
 }
 

@@ -90,17 +90,17 @@ impl FailoverSite<'_> {
         ))
     }
 
-    /// The caller places this at a request that goes to a replica, and makes the nodes start slowly.
+    /// The caller places this at a request that goes to a replica, and makes its resync slow.
     pub(super) fn loading_replica(&self) -> ScriptOrMisfit {
         self.successor()?;
 
         let description = format!(
-            "The replica that the program reads from restarts, and answers LOADING for {}.",
+            "The replica that the program reads from restarts, and loads a full resync for {}.",
             in_seconds(LOAD_TIME)
         );
         let restart = kill("request/node", Some(Duration::millis(100)));
         Ok(FailoverScript {
-            duration: LOAD_TIME,
+            duration: self.rejoin_time().max(LOAD_TIME),
             ..FailoverScript::new(description, vec![first(restart)])
         })
     }

@@ -85,7 +85,7 @@ const USUAL: FailoverProperties = FailoverProperties {
     imposed_outage: Duration::ZERO,
     needs_replica: false,
     needs_empty_primary: false,
-    needs_slow_start: false,
+    needs_slow_resync: false,
     addressing: NodeAddressing::Any,
 };
 
@@ -444,6 +444,6 @@ const LOADING_REPLICA: FailoverProperties = FailoverProperties {
     on_services: ServiceOffer::All,
     start: FailoverStart::AtReplicaRequest,
     symptom: RequestSymptom::Unique,
-    needs_slow_start: true,
+    needs_slow_resync: true,
     ..USUAL
 };

@@ -29,7 +29,7 @@ impl TrialReason {
             }
             Self::Finding(fact) | Self::ExcusedExit(fact, _) => fact.finding.why.clone(),
             Self::EqualCalls(fact) => format!(
-                "{} was executed again after its reply was lost. The traffic does not show whether \
+                "{} was executed again after a failure. The traffic does not show whether \
                  that was a resend or a second call.",
                 fact.request.as_deref().unwrap_or("A write")
             ),

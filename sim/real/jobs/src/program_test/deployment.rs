@@ -5,17 +5,20 @@ use std::sync::Arc;
 use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::draft::{ClientGroupDraft, DnsRecordDraft, RunPhase, ScenarioDraft};
+use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_sim::scenario::steps::{ActionSpec, NameList, StepSpec};
 use rebound_sim::scenario::{ManagedService, Plan, StepTiming};
 use rebound_sim::valkey::{AddressBook, Behaviour, Persistence};
 use rebound_trial::catalogue::{
-    FailoverKind, FailoverScript, LOAD_TIME, NodeAddressing, empty_primary, has_shard_names,
+    FailoverKind, FailoverScript, LOAD_TIME, NodeAddressing, RequestSymptom, empty_primary,
+    has_shard_names,
 };
 use rebound_trial::churn::DEFAULT_STORM_LIMIT;
 use rebound_trial::observation::stops_sentinel;
 use rebound_trial::platform::move_to_service;
 use rebound_trial::request_site::{fault_length, reaction_length};
 use rebound_trial::site::{DEMOTION_TIME, FailoverSite, failover_time, first_successor};
+use rebound_trial::steps::{after, reset};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
@@ -184,6 +187,15 @@ fn narrow_to_request(step: &mut StepSpec) {
     }
 }
 
+/// Replaces the fault before a reply by the loss of that reply, and lets the fault follow at once. A
+/// server sends a write to its replicas in the same turn as the reply, but not always first.
+fn let_write_replicate(timeline: &mut Vec<StepSpec>) {
+    let lost_reply = reset("clients", "request/node");
+    let fault = timeline[0].action.replace(lost_reply);
+    narrow_to_request(&mut timeline[0]);
+    timeline.insert(1, after(Duration::micros(1), fault));
+}
+
 /// A deployment with its server version.
 #[derive(Clone)]
 pub struct TestDeployment {
@@ -244,7 +256,9 @@ impl TestDeployment {
             NodeAddressing::Any if failover.properties().needs_empty_primary => {
                 self.with_empty_primary()
             }
-            NodeAddressing::Any if failover.properties().needs_slow_start => self.with_slow_start(),
+            NodeAddressing::Any if failover.properties().needs_slow_resync => {
+                self.with_slow_resync()
+            }
             NodeAddressing::Any => None,
             NodeAddressing::ShardNames => self.with_shard_names(),
             NodeAddressing::FollowingNames => self.with_following_names(),
@@ -271,15 +285,12 @@ impl TestDeployment {
         scenario.validate(&plan.path).ok()
     }
 
-    /// Lets a restarted node load its files slowly.
-    fn with_slow_start(&self) -> Option<Plan> {
+    /// Lets a restarted replica load a full resync slowly. With an append-only file, it has its data
+    /// until then, but not its replication ID.
+    fn with_slow_resync(&self) -> Option<Plan> {
         let mut scenario = self.control();
-        scenario.set_setting("dataset-load", LOAD_TIME);
-
-        let mut nodes = self.plan.nodes.iter();
-        if nodes.any(|node| node.config.persistence == Persistence::None) {
-            scenario.set_setting("persistence", Persistence::LastSync);
-        }
+        scenario.set_setting("snapshot-load", LOAD_TIME);
+        scenario.set_setting("persistence", Persistence::Everything);
         scenario.validate(&self.plan.path).ok()
     }
 
@@ -398,6 +409,12 @@ impl TestDeployment {
         let mut timeline = script.timeline(trigger);
         if failover.properties().drops_reply {
             timeline.iter_mut().for_each(narrow_to_request);
+        }
+
+        let stage = trigger.when.as_ref().and_then(|when| when.stage);
+        let kills_primary = failover.properties().symptom == RequestSymptom::Disconnect;
+        if kills_primary && stage == Some(RequestStage::BeforeReply) {
+            let_write_replicate(&mut timeline);
         }
 
         let mut scenario = self.control();

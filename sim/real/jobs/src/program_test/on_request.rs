@@ -136,7 +136,7 @@ fn judge_failovers(
     // A test can fail by its own assertion, for which the symptom is only a harm of that row.
     let symptoms = RefCell::new(Vec::new());
     let rows = controlled.results(policy, statements, &|failover, reason| {
-        if let Some(symptom) = recipe_symptom(reason.kind()) {
+        if let Some(symptom) = recipe_symptom(reason.kind(), &controlled.run.outages) {
             symptoms.borrow_mut().push((failover, symptom));
         }
         program_remedies(controlled.run, reason, &profile)

@@ -9,7 +9,7 @@ use rebound_batch::stored::RealJob;
 use rebound_diagnosis::exchange::WireExchange;
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_pool::run_spec::RunSpec;
-use rebound_recipes::RecipeExcerpt;
+use rebound_recipes::{RecipeExcerpt, RecipeSymptom};
 use rebound_sim::results::{Cause, CheckId, ClientTraffic, RunHarm, UnjudgedRepeat, Verdict};
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_sim::scenario::programs::{ProgramExecution, ProgramReport};
@@ -142,11 +142,8 @@ impl TestedProgram {
         let mut failed = Vec::new();
         for row in &self.failovers {
             if !row.failures.is_empty() {
-                let kinds = row.failures.iter().filter_map(TestFinding::kind);
-                failed.push((
-                    row.failover.name(),
-                    kinds.filter_map(recipe_symptom).collect(),
-                ));
+                let symptoms = row.failures.iter().filter_map(TestFinding::recipe_symptom);
+                failed.push((row.failover.name(), symptoms.collect()));
             }
         }
         self.recipes = profile.excerpts(&failed);
@@ -382,6 +379,11 @@ impl TestFinding {
     /// Returns the kind that `check` names, unless a later release has stored it.
     pub fn kind(&self) -> Option<ReasonKind> {
         ReasonKind::named(&self.check)
+    }
+
+    fn recipe_symptom(&self) -> Option<RecipeSymptom> {
+        let outages = self.diagnosis.as_ref().map_or(&[][..], |all| &all.outages);
+        recipe_symptom(self.kind()?, outages)
     }
 
     /// Returns whether it is the loop without a pause that has ended its run.
