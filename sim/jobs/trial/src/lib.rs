@@ -46,7 +46,7 @@ pub mod rhythm;
 pub mod rollout;
 pub mod site;
 pub mod stall;
-mod steps;
+pub mod steps;
 mod struck_sentinel;
 pub mod successor;
 pub mod tally;

@@ -153,7 +153,7 @@ fn a_repeated_write_gets_a_change_of_code_and_the_recipe() {
 fn an_option_is_printed_whatever_the_diagnosis_says() {
     let lab = lab();
     lab.write("router.py", include_str!("router.py"));
-    let command = "test --version 9.1 --max-time 0 --duration 5s --mode sentinel \
+    let command = "test --version 9.1 --max-time 0 --duration 5s --mode sentinel --verbose \
                    --failover frozen-sentinel -- python3 -S router.py sentinel=none library=go-redis";
     assert_in_order(
         &output(&lab, command, 1),

@@ -112,7 +112,7 @@ impl Wanted {
                 CLUSTER
             };
             // A defect of one version can be the normal behaviour of an earlier one.
-            for sound in ["8.0.1", "9.1"] {
+            for sound in ["8.0.1", "9.1.2"] {
                 if let Some(broken) = version_named(sound)?.broken_by(defect) {
                     wanted.row(
                         ground,
@@ -125,7 +125,7 @@ impl Wanted {
             }
         }
         for (name, check, cause) in OPEN {
-            wanted.hazard(name, "9.1", check, cause)?;
+            wanted.hazard(name, "9.1.2", check, cause)?;
         }
         let reports = std::fs::read_to_string("reports/scenarios.json")?;
         let mut reports: Vec<SweepReport> = serde_json::from_str(&reports)?;

@@ -18,7 +18,7 @@ use rebound_trial::observation::stops_sentinel;
 use rebound_trial::platform::move_to_service;
 use rebound_trial::request_site::{fault_length, reaction_length};
 use rebound_trial::site::{DEMOTION_TIME, FailoverSite, failover_time, first_successor};
-use rebound_trial::steps::{after, reset};
+use rebound_trial::steps::{after, path, reset, then};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
@@ -187,13 +187,18 @@ fn narrow_to_request(step: &mut StepSpec) {
     }
 }
 
-/// Replaces the fault before a reply by the loss of that reply, and lets the fault follow at once. A
-/// server sends a write to its replicas in the same turn as the reply, but not always first.
+/// Replaces the fault before a reply by the loss of that reply, and lets the fault follow. A server
+/// sends a write to its replicas in the same turn as the reply, but not always first.
 fn let_write_replicate(timeline: &mut Vec<StepSpec>) {
+    const TURN_TIME: Duration = Duration::millis(1);
+
     let lost_reply = reset("clients", "request/node");
     let fault = timeline[0].action.replace(lost_reply);
     narrow_to_request(&mut timeline[0]);
-    timeline.insert(1, after(Duration::micros(1), fault));
+
+    // No resend may reach the server before it dies.
+    let delay = ActionSpec::Clog(path("clients", &["request/node"], TURN_TIME));
+    timeline.splice(1..1, [then(delay), after(TURN_TIME, fault)]);
 }
 
 /// A deployment with its server version.
