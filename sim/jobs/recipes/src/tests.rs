@@ -202,7 +202,10 @@ fn the_tested_release_is_advised_only_if_it_passes_with_its_defaults() {
     let mut program = usage("dns");
     program.version = LibraryVersion::parse("7.0.0");
     let text = notes("redis-py", &program, "silent-host", Stuck);
-    assert!(text.ends_with("8.2.1 passes silent-host, even with its defaults."), "{text}");
+    assert!(
+        text.ends_with("8.2.1 passes silent-host, even with its defaults."),
+        "{text}"
+    );
 
     let text = notes("lettuce", &program, "planned", Stuck);
     assert!(text.contains("also in 7.9.0"), "{text}");

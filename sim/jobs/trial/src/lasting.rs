@@ -18,8 +18,8 @@ const NOISE: u64 = 4;
 /// A kind of traffic that costs the servers work.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, VariantArray)]
 pub enum TrafficKind {
-    /// Attempts to connect to running nodes. A library rightly keeps trying a stopped one.
-    Dials,
+    /// New connections. Failed attempts do not count, because a library rightly keeps trying a node.
+    Connections,
     /// Requests that were redirected or failed.
     Refusals,
     /// All other requests.
@@ -29,7 +29,7 @@ pub enum TrafficKind {
 impl TrafficKind {
     pub(crate) fn summary(self) -> &'static str {
         match self {
-            Self::Dials => "keeps opening connections",
+            Self::Connections => "keeps opening connections",
             Self::Refusals => "keeps being redirected or refused",
             Self::Requests => "keeps sending more requests",
         }
@@ -37,7 +37,7 @@ impl TrafficKind {
 
     fn plural(self) -> &'static str {
         match self {
-            Self::Dials => "connection attempts",
+            Self::Connections => "new connections",
             Self::Refusals => "redirected or failed requests",
             Self::Requests => "requests",
         }
@@ -47,7 +47,7 @@ impl TrafficKind {
 /// The counts of a program's traffic at the end of its load.
 #[derive(Copy, Clone, Debug, Default)]
 pub struct LateTraffic {
-    dials: u64,
+    connections: u64,
     refusals: u64,
     requests: u64,
 }
@@ -55,7 +55,7 @@ pub struct LateTraffic {
 impl LateTraffic {
     fn count(self, kind: TrafficKind) -> u64 {
         match kind {
-            TrafficKind::Dials => self.dials,
+            TrafficKind::Connections => self.connections,
             TrafficKind::Refusals => self.refusals,
             TrafficKind::Requests => self.requests,
         }
@@ -112,13 +112,11 @@ impl TrialRun {
 
     pub fn late_traffic(&self) -> LateTraffic {
         let period = self.late_period_start()..self.plan.limits.load_until;
-        let mut traffic = LateTraffic::default();
-
-        for (time, node) in &self.events.node_dials {
-            if period.contains(time) && !self.events.stopped_nodes.contains(node) {
-                traffic.dials += 1;
-            }
-        }
+        let connects = self.events.connects.iter();
+        let mut traffic = LateTraffic {
+            connections: connects.filter(|time| period.contains(time)).count() as u64,
+            ..LateTraffic::default()
+        };
 
         let log = RequestLog::of(&self.plan);
         let requests = log.requests().iter();
@@ -139,8 +137,8 @@ mod tests {
 
     #[test]
     fn only_a_count_that_has_more_than_doubled_is_a_change() {
-        let traffic = |dials, requests| LateTraffic {
-            dials,
+        let traffic = |connections, requests| LateTraffic {
+            connections,
             refusals: 0,
             requests,
         };
@@ -150,7 +148,7 @@ mod tests {
         };
 
         assert_eq!(kinds(traffic(4, 104)), []);
-        assert_eq!(kinds(traffic(5, 0)), [TrafficKind::Dials]);
+        assert_eq!(kinds(traffic(5, 0)), [TrafficKind::Connections]);
         assert_eq!(kinds(traffic(0, 105)), [TrafficKind::Requests]);
     }
 }

@@ -74,7 +74,9 @@ pub struct FailoverEvents {
     /// The times of the programs' connection attempts.
     pub(crate) dials: Vec<Time>,
     /// Those of them that went to a node.
-    pub node_dials: Vec<(Time, NodeId)>,
+    pub(crate) node_dials: Vec<(Time, NodeId)>,
+    /// The times at which their attempts succeeded.
+    pub(crate) connects: Vec<Time>,
     /// The programs' commands that ended with a timeout.
     pub(crate) timeouts: Vec<TimedOutCommand>,
     /// The first node that was promoted although it was not replicating when its primary stopped.
@@ -420,6 +422,15 @@ impl Sink for TrialObserver {
                     if let Some(node) = plan.node_at(to) {
                         self.events.node_dials.push((record.at, node));
                     }
+                }
+            }
+            Event::Net(TcpEvent::Connected { from, .. }) => {
+                let plan = &self.state.plan;
+                if plan
+                    .client_at(from)
+                    .is_some_and(|client| plan.is_external(client))
+                {
+                    self.events.connects.push(record.at);
                 }
             }
             Event::Client(

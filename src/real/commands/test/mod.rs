@@ -34,7 +34,7 @@ pub use output::print;
 use runner::{TestRunnerArguments, WrappedCommand};
 
 /// The runs of each program beyond the fixed ones. They are those that add the most coverage.
-const DEFAULT_EXTRA_RUNS: u64 = 4;
+const DEFAULT_EXTRA_RUNS: u64 = 2;
 
 const LIMITS: &str = "Limits that fail the test, whoever caused the harm";
 
@@ -65,7 +65,7 @@ pub struct Arguments {
     /// Add runs to the fixed ones for this much wall time, instead of a number of them
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<std::time::Duration>,
-    /// Add this many runs to the fixed ones [default: 4 for each program, as many as --since had,
+    /// Add this many runs to the fixed ones [default: 2 for each program, as many as --since had,
     /// or all with --shard]
     #[arg(long, value_name = "N", conflicts_with_all = ["max_time", "is_on_request"])]
     extra_runs: Option<u64>,

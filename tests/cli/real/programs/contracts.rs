@@ -162,7 +162,7 @@ fn a_lasting_change_is_a_harm_whose_details_need_no_run() {
     let command = rest.split_inclusive(".json").next().unwrap();
     assert_in_order(
         &output(&lab, command, 0),
-        &["connection attempts in its last 5s", "wrote reports/out/"],
+        &["new connections in its last 5s", "wrote reports/out/"],
     );
 }
 

@@ -103,7 +103,7 @@ fn the_runs_of_a_time_limit_can_be_repeated_and_a_baseline_repeats_its_own() {
 fn the_default_runs_do_not_depend_on_the_clock() {
     let lab = lab("KEYS = list('abcdefgh')");
     let text = output(&lab, &format!("{TEST} --failover restart {APP}"), 0);
-    assert_in_order(&text, &["Tried 5 of 8 possible runs, and left out"]);
+    assert_in_order(&text, &["Tried 3 of 8 possible runs, and left out"]);
 }
 
 #[test]

@@ -226,6 +226,7 @@ const RESTART: FailoverProperties = FailoverProperties {
     subject: "A restart of the primary",
     is_in_test: true,
     stops: StoppedProcesses::PrimaryBriefly,
+    is_soon_over: true,
     ..USUAL
 };
 

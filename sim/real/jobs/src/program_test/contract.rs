@@ -38,8 +38,14 @@ impl TestContract {
         }
     }
 
-    /// Adds the value that keeps a new limit from failing a row whose outage did not end.
+    /// Adds the values that keep a new limit from failing a row whose outage did not end, or that
+    /// has a pause of unknown meaning.
     fn excuse_open_outage(&mut self, row: &FailoverResult) {
+        let mut harms = row.harms.iter();
+        if harms.any(|harm| harm.kind() == Some(ReasonKind::Paused)) {
+            self.add(row.acceptance_named(ReasonKind::Paused));
+        }
+
         let Some(outage) = row.worst.as_ref().map(|worst| worst.outage()) else {
             return;
         };

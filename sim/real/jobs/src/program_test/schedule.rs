@@ -42,16 +42,17 @@ impl<'a> Combination<'a> {
             return true;
         }
 
+        let fails_primary = self.symptom() <= RequestSymptom::Silence;
         match self.stage {
             RequestStage::BeforeExecution => true,
             // A lost reply differs from a lost request only if that has changed the data.
             RequestStage::BeforeReply => {
-                let loses_reply = self.symptom() <= RequestSymptom::Silence;
-                self.failover.properties().drops_reply || (loses_reply && self.kind.may_write())
+                self.failover.properties().drops_reply || (fails_primary && self.kind.may_write())
             }
             // Only these replies leave the program with something that a fault can take away.
             RequestStage::AfterReply => {
-                self.kind.may_pop() || self.kind.example.risk == RequestRisk::Subscribes
+                (fails_primary && self.kind.may_pop())
+                    || self.kind.example.risk == RequestRisk::Subscribes
             }
         }
     }
@@ -121,8 +122,8 @@ fn of_program(
     candidates.compact_sort_by_key(|(_, combination)| {
         (
             combination.is_at_start(),
-            !combination.kind.may_write(),
             combination.stage == RequestStage::AfterReply,
+            !combination.kind.may_write(),
             combination.symptom(),
             combination.stage != RequestStage::BeforeReply,
         )
