@@ -5,6 +5,7 @@ Usage: end_to_end.py REBOUND SERVER [OPTIONS OF UNITTEST]
 """
 
 import json
+import re
 import subprocess
 import sys
 import tempfile
@@ -30,13 +31,13 @@ class SimulatedTest(unittest.TestCase):
 
 
 class PrintedAdvice(SimulatedTest):
-    def run_rebound_test(self, driver: Driver, case: str, failover: str) -> Json:
+    def run_rebound_test(self, driver: Driver, case: str, failover: str, *options: str) -> Json:
         runner = self.runner
         command = [
             str(runner.rebound), "test", "--json", "--max-time=0", "--jobs=1",
             f"--server={runner.server}", f"--mode={driver.mode}", f"--failover={failover}",
             "--duration=5s", f"--keep={runner.cache}/scenarios",
-            *driver.library.options, "--", *driver.build(runner.rebound), case,
+            *options, *driver.library.options, "--", *driver.build(runner.rebound), case,
         ]
         ended = subprocess.run(command, cwd=SCORECARD, capture_output=True, text=True, check=False)
         self.assertIn(ended.returncode, (0, 1), ended.stderr + ended.stdout[:2000])
@@ -51,7 +52,8 @@ class PrintedAdvice(SimulatedTest):
 
         (recipe,) = before["programs"][0]["recipes"]
         advised = Driver(defaults.library, mode, recipe["text"])
-        after = self.run_rebound_test(advised, case, failover)
+        limit = re.findall(r"(--max-outage) (\w+)", " ".join(recipe["notes"]))
+        after = self.run_rebound_test(advised, case, failover, *map("=".join, limit))
         self.assertEqual(after["verdict"], "clean", recipe["text"])
 
         # The driver's own events are independent of Rebound's verdict.
@@ -70,6 +72,9 @@ class PrintedAdvice(SimulatedTest):
 
     def test_ioredis_leaves_a_lost_host(self) -> None:
         self.follow("ioredis", "dns", "silent-host")
+
+    def test_bullmq_passes_with_the_printed_limit(self) -> None:
+        self.follow("bullmq", "dns", "silent-host")
 
     def test_valkey_go_follows_a_redirect(self) -> None:
         self.follow("valkey-go", "standalone", "planned")

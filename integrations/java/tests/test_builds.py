@@ -128,6 +128,7 @@ def test_a_test_passes_only_if_jupiter_and_rebound_agree(project):
     assert_outcome(cases.pop("neverReturns[2]"), "error", "before the test did")
     assert_outcome(cases.pop("neverReturns[3]"), "error", "before the test did")
     assert_outcome(cases.pop("hasBadLimit"), "error", "soon", "--max-outage")
+    assert_outcome(cases.pop("hasBadStatement"), "error", "--accept", "expected a key")
     assert_outcome(cases.pop("failsAfterwards"), "error", "in the clean-up")
     assert_outcome(cases.pop("assumes"), "skipped", "not today")
     assert_outcome(cases.pop("isDisabled"), "skipped", "not ready")

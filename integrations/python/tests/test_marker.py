@@ -120,6 +120,28 @@ def test_a_mistake_in_a_marker_is_an_error_of_its_test(run):
     result.stdout.fnmatch_lines(list(mistakes.values()))
 
 
+def test_a_marker_states_which_keys_may_be_written_twice(run):
+    source = """
+import socket
+def count_twice(rebound):
+    rebound.failover("lost-reply", during="INCR visits")
+    for _ in range(2):
+        with socket.create_connection((rebound.host, rebound.port)) as link:
+            link.sendall(b"INCR visits\\r\\n")
+            try: link.recv(100)
+            except OSError: pass
+@pytest.mark.rebound(accept="duplicate-write:visits")
+def test_one(rebound): count_twice(rebound)
+@pytest.mark.rebound(accept=["lost-write:cache:*", "duplicate-write:vis*"])
+def test_list(rebound): count_twice(rebound)
+@pytest.mark.rebound(accept="duplicate-write:other")
+def test_other_key(rebound): count_twice(rebound)
+"""
+    result = run(source)
+    result.assert_outcomes(passed=2, failed=1)
+    result.stdout.fnmatch_lines(["*--accept duplicate-write:visits*"])
+
+
 def test_a_platform_decides_the_length_of_the_outage(run):
     source = """
 def seconds_to_survive(rebound):

@@ -60,6 +60,10 @@ class VerdictTest {
     @Test
     void hasBadLimit() {}
 
+    @ReboundTest(accept = {"duplicate-write:visits", "lost-write"})
+    @Test
+    void hasBadStatement() {}
+
     @Test
     void assumes() {
         assumeTrue(false, "not today");
