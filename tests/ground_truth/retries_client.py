@@ -13,7 +13,16 @@ import sys
 import time
 
 import wire
-from wire import MODE, SHARDS, Address, Connection, ErrorReply, ask_for_primary, key, parse_address
+from wire import (
+    MODE,
+    SHARDS,
+    Address,
+    Connection,
+    ErrorReply,
+    ask_for_primary,
+    key,
+    parse_address,
+)
 
 MISTAKE, VARIANT, PERIOD, LIBRARY, *WORK = sys.argv[1:]
 IS_WRONG = VARIANT == "wrong"

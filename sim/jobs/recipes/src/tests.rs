@@ -184,7 +184,10 @@ fn a_limit_of_subscribers_is_a_fault_of_the_library_only_for_a_program_that_subs
     let mut program = usage("dns");
     let text = notes("ioredis", &program, "frozen-primary", Stuck);
     assert!(
-        text.ends_with("the recipe fixes frozen-primary for calls like the program's."),
+        text.ends_with(
+            "the recipe fixes frozen-primary for calls like the program's. Test the recipe with \
+             --max-outage 25s."
+        ),
         "{text}"
     );
 

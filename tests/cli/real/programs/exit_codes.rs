@@ -53,7 +53,9 @@ fn a_dropped_job_fails_unless_it_is_accepted() {
     assert_in_order(&text, &["FAILED: dropped-job", "Keep a popped job"]);
     assert!(!text.contains("Not judged: a job"), "{text}");
 
-    test(&lab, "--failover crash --accept crash:dropped-job", 0);
+    // The crash before the reply to a pop loses a job too.
+    let accepted = "--accept crash:dropped-job,lost-message:jobs";
+    test(&lab, &format!("--failover crash {accepted}"), 0);
 }
 
 #[test]

@@ -163,7 +163,7 @@ fn a_known_exit_hides_neither_another_error_nor_its_outage() {
 fn a_pass_names_its_unjudged_pops_and_shows_its_output() {
     assert_test(
         &lab("pops"),
-        "--failover crash -v",
+        "--failover restart -v",
         0,
         &["LPOP jobs", "Only an assertion", "| finished"],
     );

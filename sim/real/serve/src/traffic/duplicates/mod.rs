@@ -192,7 +192,7 @@ mod tests {
                 Some(Owner::Client),
                 Some(Owner::Unknown),
             ),
-            (NoWrite, true, Some(Owner::Client), Some(Owner::Unknown)),
+            (NoWrite, true, Some(Owner::Client), None),
             (Unseen, false, Some(Owner::Unknown), Some(Owner::Unknown)),
             (Overwrote, false, Some(Owner::Scenario), None),
             (SameData, false, Some(Owner::Scenario), None),
