@@ -151,7 +151,7 @@ fn work_that_was_served_again_has_recovered() {
 fn other_shards_are_named_only_if_they_have_stopped_too() {
     let options = "--mode cluster --failover crash";
     let text = explanation(options, "quitter.py stops");
-    assert_in_order(&text, &["No shard served any request of app after 2."]);
+    assert_in_order(&text, &["No shard served any request of app after 1.5"]);
 
     let program = "client.py cluster never-refreshes set plain 0.5 0 2 3";
     let text = explanation(options, program);

@@ -22,15 +22,17 @@ fn reports(options: &str, habits: &str) -> (i32, String, String) {
 
 #[test]
 #[ignore = "large: tests a program in nine failovers"]
-fn a_pass_has_its_table_and_one_line_on_its_coverage() {
+fn a_pass_has_its_table_and_one_paragraph_on_its_coverage() {
     let (code, brief, verbose) = reports(SHORT_FAULTS, "library=redis-py read=5 connect=5");
     assert_eq!(code, 0, "{brief}");
 
     let paragraphs: Vec<&str> = brief.split("\n\n").collect();
     let lengths: Vec<usize> = paragraphs.iter().map(|text| text.lines().count()).collect();
-    assert_eq!(lengths, [1, 10, 1], "{brief}");
+    assert_eq!(lengths[..2], [1, 10], "{brief}");
+    assert!(lengths.len() == 3 && lengths[2] <= 4, "{brief}");
     assert!(paragraphs[1].contains("loses "), "{brief}");
     assert!(paragraphs[2].starts_with("Tried "), "{brief}");
+    assert!(paragraphs[2].contains("The primary failed"), "{brief}");
 
     assert!(verbose.contains("lagging-replica: lost-write"), "{verbose}");
     assert!(!verbose.contains("Worst loss: lagging"), "{verbose}");

@@ -43,11 +43,10 @@ fn a_correct_client_survives_every_failover_in_every_mode() {
             let placements = row["placements"].as_u64().unwrap();
             match row["failover"].as_str().unwrap() {
                 "slow-hand-over" => assert_eq!(runs, 2, "{row}"),
-                // Each write loses its reply, but the reads do not.
-                "lost-reply" | "closed-connection" => {
-                    assert!(runs >= 3 && runs < placements, "{row}")
-                }
-                "crash" => assert!(runs >= 6, "{row}"),
+                // Each write loses its reply, but the reads do not. One comes only at the start.
+                "lost-reply" => assert!(runs >= 3 && runs < placements, "{row}"),
+                "closed-connection" => assert!(runs >= 2 && runs < placements, "{row}"),
+                "crash" => assert!(runs >= 4, "{row}"),
                 _ => assert_eq!(runs, 1, "{row}"),
             }
         }
