@@ -160,7 +160,6 @@ const CRASH: FailoverProperties = FailoverProperties {
     stages: &[AfterReply, BeforeReply, BeforeExecution],
     stops: StoppedProcesses::Primary,
     symptom: RequestSymptom::Disconnect,
-    is_soon_over: true,
     ..USUAL
 };
 
