@@ -22,7 +22,6 @@ use rebound_server::valkey::{NodeId, Role, ServerEvent};
 
 use crate::catalogue::FailoverKind;
 use crate::database_change::DatabaseChange;
-use crate::judge::KeyHarm;
 use crate::struck_sentinel::StruckSentinelWatch;
 use crate::successor::{DetachedSuccessor, SuccessorWatch};
 
@@ -231,25 +230,6 @@ impl TrialRun {
         let groups = self.plan.groups.iter().zip(harms);
         let of_probes = groups.filter(|(group, _)| is_probe(&group.name));
         of_probes.map(|(_, harm)| harm.lost_writes).sum()
-    }
-
-    /// Returns the keys whose data a finding has harmed. An empty key stands for unknown ones.
-    pub(crate) fn keys_of(&self, finding: &Finding) -> Vec<String> {
-        if KeyHarm::of_finding(finding).is_none() {
-            return Vec::new();
-        }
-
-        let mut keys = Vec::new();
-        if let Some(clients) = &self.plan.visit
-            && let Some(client) = finding.client_id()
-            && let Some((number, _)) = finding.data.as_ref().and_then(|data| data.command)
-        {
-            keys = clients.written_keys(client, number);
-        }
-        if keys.is_empty() {
-            keys.push(String::new());
-        }
-        keys
     }
 
     /// Returns the request of a program that a finding is about.

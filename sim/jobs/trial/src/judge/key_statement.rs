@@ -12,6 +12,7 @@ use strum::{EnumString, IntoStaticStr};
 use super::{AcceptedFailure, ReasonKind};
 use crate::catalogue::TrialCommand;
 use crate::limits::LimitKind;
+use crate::observation::TrialRun;
 
 /// The most statements that are proposed for one finding, unless its keys have no common prefixes.
 const MAX_PROPOSED: usize = 3;
@@ -49,6 +50,27 @@ impl KeyHarm {
 
     pub fn of_finding(finding: &Finding) -> Option<KeyHarm> {
         KeyHarm::of(ReasonKind::Check(finding.check), &finding.cause)
+    }
+}
+
+impl TrialRun {
+    /// Returns the keys whose data a finding has harmed. An empty key stands for unknown ones.
+    pub(crate) fn keys_of(&self, finding: &Finding) -> Vec<String> {
+        if KeyHarm::of_finding(finding).is_none() {
+            return Vec::new();
+        }
+
+        let mut keys = Vec::new();
+        if let Some(clients) = &self.plan.visit
+            && let Some(client) = finding.client_id()
+            && let Some((number, _)) = finding.data.as_ref().and_then(|data| data.command)
+        {
+            keys = clients.written_keys(client, number);
+        }
+        if keys.is_empty() {
+            keys.push(String::new());
+        }
+        keys
     }
 }
 
