@@ -29,15 +29,27 @@ fn scenarios_and_regression_files_run() {
             ["lost-write", "stale-read", "two-primaries"]
         );
         // Exit code 6 is the same findings with another trace, which `--keep` resolves.
-        // Files without expectations and seeds of real servers are skipped, which gives code 3.
+        // Seeds of real servers are skipped, which gives code 3.
         let checked = release.expect("check --scenarios scenarios -j 1", &[0, 3, 6]);
 
         let text = &checked.stdout;
-        assert_eq!(checked.code == 3, text.contains("skipped  "), "{text}");
+        let has_skipped_seed = checked.stderr.contains("a skipped seed");
+        assert_eq!(checked.code == 3, has_skipped_seed, "{text}");
         let names_model = text.contains(&format!("in model version {}", release.model()));
         assert_eq!(names_model, !text.contains(" 0 drifted"), "{text}");
         assert!(text.contains(" 0 failed"), "{text}");
     }
+}
+
+#[test]
+fn a_skipped_file_is_inconclusive_once_the_seeds_are_kept_again() {
+    let release = Release::named("d236899");
+
+    let upgraded = release.expect("check --scenarios scenarios -j 1", &[6]);
+    assert!(upgraded.stderr.contains("a skipped file"));
+
+    release.expect("check --scenarios scenarios -j 1 --keep", &[0]);
+    release.expect("check --scenarios scenarios -j 1", &[3]);
 }
 
 #[test]

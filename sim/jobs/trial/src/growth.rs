@@ -147,7 +147,10 @@ pub(crate) fn is_confirmed(stored: u64, current: u64, worse: u64) -> bool {
 impl FailoverFigures {
     /// Returns the time that the lost writes cover, unless more may still be lost.
     fn final_lost_span(&self) -> Option<u64> {
-        self.lost_span_ns.filter(|_| self.harm.writes_at_risk == 0)
+        if self.harm.writes_at_risk > 0 {
+            return None;
+        }
+        self.lost_span_ns
     }
 
     /// Returns the figure by which a row is compared with `other` in one kind of harm. It leaves out

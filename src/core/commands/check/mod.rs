@@ -288,6 +288,9 @@ fn check_folders(
 
 const STOPPED: &str = "the check was stopped: the report lacks what had not run, and its folder's kept seeds stay as they were";
 
+const SKIPPED_FILE: &str =
+    "a skipped file cannot show a bug: give it what it needs, or move it to another folder";
+
 /// Checks the folders, prints the report, and returns the exit code of the worst outcome.
 fn check_and_print(
     arguments: &Arguments,
@@ -362,6 +365,14 @@ fn check_and_print(
         print_message(doubt);
     }
 
+    // After an upgrade, the first step is to review the drift and keep the seeds again.
+    let mut files = folders.keys().map(|folder| regression_file(folder));
+    let awaits_upgrade = report.totals.drifted > 0
+        && files.any(|file| RegressionFile::has_seeds_of_other_model(&file));
+    if verdict == Verdict::Inconclusive && doubt == Some(SKIPPED_FILE) && awaits_upgrade {
+        return Ok(Exit::Drifted);
+    }
+
     // A drifted seed has another trace, and no change that further runs confirm.
     if verdict == Verdict::Clean && report.totals.drifted > 0 {
         return Ok(Exit::Drifted);
@@ -386,9 +397,7 @@ fn doubt(
                 "a skipped seed cannot show a bug: give the options that it needs, or move it to another folder",
             )
         } else if skipped.any(|file| !file.is_excused) {
-            Some(
-                "a skipped file cannot show a bug: give it what it needs, or move it to another folder",
-            )
+            Some(SKIPPED_FILE)
         } else if !report.warnings.is_empty() {
             Some(
                 "no kept seed tests the version that the scenario names: keep one as the warning says",

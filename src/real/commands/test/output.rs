@@ -37,10 +37,14 @@ pub fn print(
     add_cases(ci_report, report);
     let document = RealDocument::of_test(report);
     ci_report.page = Some(Box::new(move || page(&document, &[])));
+
+    let baseline = if exit == Exit::Flagged {
+        known.baseline_offer(report)
+    } else {
+        None
+    };
     let next = NextSteps {
-        baseline: known
-            .baseline_offer(report)
-            .filter(|_| exit == Exit::Flagged),
+        baseline,
         saved_result: save_result(report),
     };
     out.report(report, |out| {

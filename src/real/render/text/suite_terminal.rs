@@ -104,7 +104,9 @@ fn body(
     } else {
         add_causes(&mut layout, report, &tables);
     }
-    if let Some(path) = next.saved_result.as_ref().filter(|_| !view.is_verbose) {
+    if !view.is_verbose
+        && let Some(path) = &next.saved_result
+    {
         let path = shell_path(&path.to_string_lossy());
         layout.required(line(escape(&format!(
             "Details: rebound report --verbose {path}"

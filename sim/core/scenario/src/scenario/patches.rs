@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use rebound_server::valkey::{Behaviour, with_patch};
 use serde_json::Value;
 
+use super::ScenarioError;
 use super::overrides::ScenarioOverride;
 use super::plan::Plan;
 
@@ -72,8 +73,8 @@ impl Plan {
         patches
     }
 
-    /// Returns the plan in which those lines mean `patches`, if that changes any of them.
-    pub fn under_patches(&self, patches: &[String]) -> Option<Plan> {
+    /// Returns the plan in which those lines mean `patches`.
+    pub fn under_patches(self, patches: &[String]) -> Result<Plan, ScenarioError> {
         let floating = self.floating_patches();
         let is_outdated = |patch: &&String| {
             let newest = Behaviour::named(patch).map(|release| release.newest_patch().name);
@@ -85,8 +86,8 @@ impl Plan {
             .map(|patch| ScenarioOverride::patch(patch))
             .collect();
         if overrides.is_empty() {
-            return None;
+            return Ok(self);
         }
-        self.with_overrides(&overrides).ok()
+        self.with_overrides(&overrides)
     }
 }

@@ -90,4 +90,4 @@ pub use version::{
     HandOverRule, RuleAccess, RuleAction, RuleCase, RuleClients, RuleMoment, RuleResponse,
     RuleSelector, RuleUse,
 };
-pub use version::{is_newer_than_model, nearest_version};
+pub use version::{is_newer_than_model, nearest_version, substitution_warning};

@@ -1,6 +1,8 @@
 //! The versions that the servers run before and after a drill.
 
-use rebound_sim::valkey::{canonical_version, is_newer_than_model, nearest_version, version_named};
+use rebound_sim::valkey::{
+    canonical_version, is_newer_than_model, nearest_version, substitution_warning, version_named,
+};
 
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
@@ -25,10 +27,7 @@ pub(crate) fn modelled(text: &str, notes: &mut ImportNotes) -> Result<String, St
     let Some(nearest) = nearest_version(text) else {
         return found.map(|version| version.name.to_owned());
     };
-    notes.warn(format!(
-        "The model lacks the version {text}, so it runs as {nearest}, the nearest one. To test \
-         your own, pass its binary with --server."
-    ));
+    notes.warn(substitution_warning(text, nearest));
     if is_before(text, OLDEST_TESTED) {
         notes.warn(format!(
             "The printed steps and settings need Redis 6.2 or later. Upgrade from {text} first."

@@ -8,7 +8,7 @@ use rebound_sim::results::{
     CheckId, CheckOutcome, FindingIdentity, MODEL, RunCoverage, RunHarm, RunReport, Verdict,
 };
 use rebound_sim::scenario::{
-    Plan, SCENARIO_EXTENSIONS, ScenarioOverride, quoted, shell_word, version_named,
+    Plan, SCENARIO_EXTENSIONS, ScenarioError, ScenarioOverride, quoted, shell_word, version_named,
 };
 use rebound_sim::valkey::{Architecture, Behaviour};
 use rebound_sim::valkey::{FORMER_PATCHES, stored_version_name};
@@ -191,6 +191,14 @@ impl RegressionFile {
     pub fn has_seeds_of_model(path: &Path) -> bool {
         let entries = RegressionFile::read(path).unwrap_or_default();
         entries.iter().any(|entry| !entry.has_real_software())
+    }
+
+    /// Returns whether the file has a seed that was kept under another model version.
+    pub fn has_seeds_of_other_model(path: &Path) -> bool {
+        let entries = RegressionFile::read(path).unwrap_or_default();
+        entries
+            .iter()
+            .any(|entry| entry.other_model_error().is_some())
     }
 
     /// Returns whether the file has a seed, other than a kept test, from the other architecture.
@@ -415,14 +423,14 @@ impl RegressionEntry {
     }
 
     /// Returns `plan` with the defaults and the patches under which the seed was kept.
-    pub(crate) fn with_its_defaults(&self, mut plan: Plan) -> Plan {
+    pub(crate) fn with_its_defaults(&self, mut plan: Plan) -> Result<Plan, ScenarioError> {
         let has_them = plan
             .overrides
             .contains(&ScenarioOverride::former_defaults());
         if self.is_kept_up_to(MODEL_WITH_FORMER_DEFAULTS) && !has_them {
             plan = plan.under_former_defaults().unwrap_or(plan);
         }
-        plan.under_patches(&self.patches).unwrap_or(plan)
+        plan.under_patches(&self.patches)
     }
 
     fn is_kept_up_to(&self, last_model: u32) -> bool {

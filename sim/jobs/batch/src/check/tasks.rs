@@ -256,7 +256,8 @@ fn regression_tasks<'e>(
                 .overrides()
                 .and_then(|overrides| Ok(plan.with_overrides(&overrides)?));
             changed
-                .map(|plan| Arc::new(regression.with_its_defaults(plan)))
+                .and_then(|plan| Ok(regression.with_its_defaults(plan)?))
+                .map(Arc::new)
                 .map_err(|error| field_error("set", error.to_string()))
         };
         let plan = match plans.entry(regression.plan_inputs()) {

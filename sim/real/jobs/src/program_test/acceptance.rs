@@ -57,7 +57,10 @@ impl TestFinding {
 impl FailoverResult {
     /// Returns the narrowest values of `--accept` that cover one of its findings, if there are any.
     pub fn acceptances_of(&self, finding: &TestFinding) -> Vec<TestAcceptance> {
-        let Some(name) = finding.accepted_name().filter(|_| self.worst.is_some()) else {
+        if self.worst.is_none() {
+            return Vec::new();
+        }
+        let Some(name) = finding.accepted_name() else {
             return Vec::new();
         };
 

@@ -8,7 +8,9 @@ use rebound_sim::client::{ClientLibraryPreset, preset};
 use rebound_sim::results::{CheckId, ClientGroupReport, RunReport, WriteCounts};
 use rebound_sim::scenario::{Action, ClientGroup, Plan};
 use rebound_sim::scenario::{ScenarioOverride, default_preset};
-use rebound_sim::valkey::{Behaviour, Command, RuleMoment, is_newer_than_model, nearest_version};
+use rebound_sim::valkey::{
+    Behaviour, Command, RuleMoment, is_newer_than_model, nearest_version, substitution_warning,
+};
 use rebound_stored::migrations::library_names::{former_meaning, library_of};
 use rebound_view::join_names;
 
@@ -190,10 +192,7 @@ pub(crate) fn newer_release_warning(name: &str) -> Option<String> {
         return None;
     }
     let nearest = nearest_version(name)?;
-    Some(format!(
-        "The model lacks the version {name}, so it runs as {nearest}, the nearest one. To test your \
-         own, pass its binary with --server."
-    ))
+    Some(substitution_warning(name, nearest))
 }
 
 /// Warns of each version that the user named, if the model runs another version in its place.

@@ -48,6 +48,6 @@ pub use release::ServerRelease;
 pub use remedy::{FailoverRemedySet, Remedy, RemedyTargetRule};
 pub use rule::VersionRuleAccessor;
 pub use sentinel_release::{FailoverAbortPolicy, Release};
-pub use spelling::{canonical_version, is_newer_than_model, nearest_version};
+pub use spelling::{canonical_version, is_newer_than_model, nearest_version, substitution_warning};
 pub use stored_names::{FORMER_PATCHES, SHIPPED_REMEDIES, stored_version_name, with_patch};
 pub use table::{KNOWN_DEFECTS, KnownDefect, RULE_CHANGES, RuleChange, releases, versions};

@@ -92,6 +92,14 @@ pub fn nearest_version(text: &str) -> Option<&'static str> {
     Some(version_called(name)?.name)
 }
 
+/// Returns the warning that `nearest` runs in place of the version `name`.
+pub fn substitution_warning(name: &str, nearest: &str) -> String {
+    format!(
+        "The model lacks the version {name}, so it runs as {nearest}, the nearest one. To test your \
+         own, pass its binary with --server."
+    )
+}
+
 /// Returns whether `text` names a patch of Valkey that is newer than its line in the model, or a line
 /// that is newer than any of its product.
 pub fn is_newer_than_model(text: &str) -> bool {
