@@ -8,6 +8,7 @@ use rebound_cli::render::text::baseline::describe_harm_change;
 use rebound_drill::acceptance::Acceptance;
 use rebound_drill::baseline::ReportedDefect;
 use rebound_drill::outcome::DrillOutcome;
+use rebound_drill::own_start::FileStartResult;
 use rebound_drill::risk::{DrillRisk, RiskKind};
 use rebound_import::defect::DefectKind::{self, NoVolume, NothingSaved};
 use rebound_sim::results::{Harm, Verdict};
@@ -100,9 +101,14 @@ impl InitReport {
                 .flat_map(|row| objections_to(row, |_| true)),
             self.all_defects().filter_map(objection_to),
             self.standing_failure().map(|_| self.standing_objection()),
-            is_untested.then_some(Objection::Doubt)
+            (is_untested || self.has_doubtful_start()).then_some(Objection::Doubt)
         );
         verdict(objections, self.since.tolerance())
+    }
+
+    fn has_doubtful_start(&self) -> bool {
+        let mut starts = self.start.iter();
+        starts.any(|start| start.result == FileStartResult::Inconclusive)
     }
 
     fn fails(&self, objection: Objection) -> bool {
@@ -276,7 +282,8 @@ impl InitReport {
     /// Names the risks that leave the exit code as it would be without them.
     pub(super) fn passing_risks_note(&self) -> Option<String> {
         // A mistake that keeps a drill from running, even in one position, can cause exit code 3.
-        let has_open_drill = self.drills.iter().any(DrillOutcome::is_open);
+        let has_open_drill =
+            self.drills.iter().any(DrillOutcome::is_open) || self.has_doubtful_start();
         let passes = |risk: &DrillRisk| {
             let may_block = self.rows_of(risk).next().is_none() && has_open_drill;
             !may_block && !self.is_failure(risk) && !self.rows_of(risk).any(is_undecided)

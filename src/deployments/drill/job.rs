@@ -12,8 +12,10 @@ use rebound_cli::output::Output;
 use rebound_cli::render::ci::CiReport;
 use rebound_drill::baseline::{DrillBaseline, label_defects};
 use rebound_drill::fixes::ReportSearch;
+use rebound_drill::own_start::FileStart;
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
+use rebound_drill::risk::DrillRisk;
 use rebound_drill::settings::RehearsalSettings;
 use rebound_drill::{batch, control, risk};
 use rebound_import::options::ImportOptions;
@@ -128,8 +130,11 @@ impl Arguments {
             }
         }
 
+        report.start =
+            out.with_spinner("starting the files", || FileStart::run(rehearsal, prepared));
+
         let resume = self.resume.as_deref();
-        let (drills, mut ended) = progress::drills(out, |listener| {
+        let (mut drills, mut ended) = progress::drills(out, |listener| {
             batch::run(rehearsal, &prepared.drills, resume, listener)
         })??;
 
@@ -156,6 +161,10 @@ impl Arguments {
             &prepared.notes,
             &prepared.plan,
         );
+        if let Some(start) = &report.start {
+            report.risks.splice(..0, DrillRisk::of_start(start));
+            start.doubt_passes(&mut drills);
+        }
         report.drills = drills;
         report.accept();
         if !earlier.is_empty() {

@@ -14,6 +14,7 @@ use rebound_drill::acceptance::Acceptance;
 use rebound_drill::baseline::ReportedDefect;
 use rebound_drill::fixes::{ChangeProcedure, DrillAdvice};
 use rebound_drill::outcome::{DrillOutcome, PrintedDrillOutcome};
+use rebound_drill::own_start::FileStart;
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::risk::DrillRisk;
@@ -67,6 +68,9 @@ pub struct InitReport {
     /// The managed service that the drills imitate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) platform: Option<PlatformReport>,
+    /// The start of the files on a real server. Only `drill` writes it, and only for files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) start: Option<FileStart>,
     /// The risks that the drills show, the worst first.
     pub(super) risks: Vec<DrillRisk>,
     /// The defects that the files show without any run. Only `drill` writes them.
@@ -149,6 +153,7 @@ impl InitReport {
             servers: prepared.servers.clone(),
             scenario: Value::clone(&prepared.plan.written),
             platform: PlatformReport::of(&prepared.plan),
+            start: None,
             risks: Vec::new(),
             defects: None,
             drills: Vec::new(),
@@ -316,6 +321,14 @@ impl InitReport {
             sentences.push(format!(
                 "No change was tried for {names}, because that takes a firm answer."
             ));
+        }
+
+        if let Some(start) = &self.start {
+            // A failure is the first risk.
+            if start.evidence.is_none() {
+                sentences.push(start.summary.clone());
+            }
+            sentences.extend(start.describe_replaced());
         }
 
         sentences.extend(self.failing_defects_note());

@@ -2,6 +2,7 @@
 //! This crate is internal to Rebound, and has no stable API.
 //!
 //! 1. `preparation` selects the drills, which `rehearsal` builds with `rebound-import`.
+//!    `own_start` starts the files as they are, on a real server.
 //! 2. `batch` runs a `sample` of each. Its `outcome` has the figures, the `cause` and the `evidence`.
 //!    `avoidance` finds the harms that no setting prevents.
 //!    Servers that differ take `turns` as the primary, and a `control` run has no fault.
@@ -24,6 +25,7 @@ pub mod exceeded_limit;
 pub mod fixes;
 mod libraries;
 pub mod outcome;
+pub mod own_start;
 pub mod preparation;
 pub mod rehearsal;
 pub mod risk;

@@ -7,6 +7,7 @@
 //! 2. `deployment` merges those into servers, Sentinels and a topology.
 //! 3. `drill` adds clients and the steps of a drill.
 //!
+//! `own_start` describes the same processes with their own settings and addresses, for real servers.
 //! `changes` leads back from a recommended change to an edit of the inputs.
 //!
 //! The inputs hold passwords. A value is therefore copied or quoted only if its setting is known to
@@ -25,6 +26,7 @@ mod library;
 mod network;
 pub mod notes;
 pub mod options;
+pub mod own_start;
 pub mod process;
 pub mod report;
 pub mod scripts;

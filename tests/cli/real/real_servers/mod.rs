@@ -28,6 +28,7 @@ mod logs;
 mod manual;
 mod misbehaving;
 mod own_servers;
+mod own_start;
 mod owners;
 mod pod_networks;
 mod production;

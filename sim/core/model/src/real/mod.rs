@@ -8,6 +8,7 @@
 //! behaviour can therefore run it on real servers.
 
 pub mod catalog;
+pub mod own_start;
 pub mod reshard;
 pub mod test_suite;
 pub mod waivers;
@@ -66,6 +67,17 @@ pub trait ServerLauncher: OpaqueServerBinaries {
         Err(ServerError::new(
             "these servers cannot run a test suite".to_owned(),
         ))
+    }
+
+    /// Starts a deployment from its own settings, and takes it through a crash and a failback.
+    ///
+    /// # Errors
+    /// If a process cannot be simulated.
+    fn start_own(
+        &self,
+        _deployment: &own_start::OwnStart,
+    ) -> Result<own_start::OwnStartResult, ServerError> {
+        Err(ServerError::new("these servers cannot start a deployment"))
     }
 
     /// Returns whether a node's script has run on a processor that cannot hide `RDRAND`.

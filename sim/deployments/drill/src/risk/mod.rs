@@ -22,6 +22,7 @@ use serde::Serialize;
 use crate::cause::{DecidingPrimary, DrillCauses, RiskCause};
 use crate::control::StandingHarm;
 use crate::outcome::DrillOutcome;
+use crate::own_start::{FileStart, FileStartResult};
 pub(crate) use defects::loses_old_data;
 pub use standing::ExplainedRisk;
 
@@ -420,6 +421,21 @@ impl DrillRisk {
             is_rare: false,
             is_certain_mistake: false,
         }
+    }
+
+    /// Returns the risk of files that have not worked on a real server, which precedes all others.
+    pub fn of_start(start: &FileStart) -> Option<DrillRisk> {
+        let why = start.evidence.clone()?;
+        let cause = RiskCause::Mistake { text: why.clone() };
+        Some(DrillRisk {
+            is_certain_mistake: start.result == FileStartResult::Failed,
+            ..DrillRisk::new(
+                RiskKind::Misconfigured,
+                Some(cause),
+                start.summary.clone(),
+                why,
+            )
+        })
     }
 
     /// Returns whether it fails the command, whatever the rows show.

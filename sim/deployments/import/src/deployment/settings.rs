@@ -1,5 +1,7 @@
 //! Sorts a server's imported settings into simulated ones and those only for real servers.
 
+use std::sync::Arc;
+
 use rebound_sim::scenario::{is_access_setting, setting_name, validate_document};
 use rebound_sim::valkey::{ConfigSetting, Parameter, parse_bytes};
 use serde_json::{Map, Value, json};
@@ -35,6 +37,8 @@ pub struct ImportedSettings {
     pub role_source: Option<SettingSource>,
     /// The settings of its files and arguments, if the inputs show all of them.
     pub(crate) declared: Option<Box<ImportedSettings>>,
+    /// All its directives, in their order.
+    pub(crate) directives: Arc<[ConfigDirective]>,
     pub network: NetworkSettings,
     pub place: InputPlace,
     pub container: Option<ContainerFacts>,
@@ -77,12 +81,13 @@ impl ImportedSettings {
         declared.filter(|declared| declared.port() == self.port())
     }
 
-    /// Returns the facts about `process`, without its directives.
+    /// Returns the facts about `process`, before any of its directives is applied.
     pub fn empty(process: &ProcessConfig) -> ImportedSettings {
         ImportedSettings {
             has_hidden_users: process.is_reply,
             is_observed: process.is_reply,
             role_source: process.source_of("replicaof"),
+            directives: process.directives.as_slice().into(),
             network: NetworkSettings::of(process),
             place: process.place.clone(),
             container: process.container.clone(),
@@ -117,6 +122,7 @@ impl ImportedSettings {
         if let Some(declared) = &later.declared {
             self.declared.get_or_insert_default().overlay(declared);
         }
+        self.directives = [&*self.directives, &*later.directives].concat().into();
         self.network.overlay(&later.network);
         self.place = later.place.clone();
         self.container.clone_from(&later.container);

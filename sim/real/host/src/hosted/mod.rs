@@ -17,6 +17,7 @@
 //! | [`redials`] | Slows down a server that reconnects in a loop during the warm-up |
 //! | [`warm_up`], [`inspection`] | Drive a deployment before and after the scenario |
 //! | [`test_suite`] | Records the servers that a test suite starts by itself |
+//! | [`own_start`] | Starts a user's deployment from its own settings, outside any scenario |
 //! | [`processes`] | Implements the world's interface |
 
 mod admin;
@@ -28,6 +29,7 @@ mod exercise;
 mod inspection;
 mod launch;
 mod observe;
+mod own_start;
 mod processes;
 mod redials;
 mod relay;

@@ -7,6 +7,7 @@ use rebound_engine::{Duration, RandomChooser, Time};
 use rebound_kernel::FileId;
 use rebound_net::HostId;
 use rebound_sim::real::catalog::BuildCatalog;
+use rebound_sim::real::own_start::{OwnStart, OwnStartResult};
 use rebound_sim::real::test_suite::{SuiteRecording, SuiteRun};
 use rebound_sim::real::{
     Context, FinalNodeState, Input, RealServerProcesses, ServerError, ServerLauncher, SocketId,
@@ -17,7 +18,7 @@ use rebound_sim::trace::ServerCoverage;
 
 use super::deployment::RealServerDeployment;
 use super::launch::{VerifiedBinarySet, is_script_socket, owning_server};
-use super::{inspection, test_suite, warm_up};
+use super::{inspection, own_start, test_suite, warm_up};
 
 impl ServerLauncher for VerifiedBinarySet {
     fn query_catalog(&self) -> Result<BuildCatalog, ServerError> {
@@ -26,6 +27,11 @@ impl ServerLauncher for VerifiedBinarySet {
 
     fn record_suite(&self, run: SuiteRun<'_>) -> Result<SuiteRecording, ServerError> {
         test_suite::record(&self.default, run)
+    }
+
+    fn start_own(&self, deployment: &OwnStart) -> Result<OwnStartResult, ServerError> {
+        let binary = self.nearest_to_version(deployment.version);
+        own_start::run(binary.unwrap_or(&self.default), deployment)
     }
 
     fn scripts_expose_rdrand(&self) -> bool {

@@ -165,6 +165,11 @@ impl OpenFileTable {
         }
     }
 
+    /// Returns the address from which a connection comes, if it is still open.
+    pub fn source_ip(&self, id: FileId) -> Option<Ipv4Addr> {
+        Some(*self.open(id)?.local.ip())
+    }
+
     /// Serves `getsockname`.
     pub(crate) fn local_address(&mut self, id: FileId) -> SocketAddress {
         let has_address = self.get(id).is_bound || self.stream(id).is_some();

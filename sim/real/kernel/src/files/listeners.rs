@@ -91,6 +91,18 @@ impl OpenFileTable {
             .any(|(_, file)| file.covers(self.address))
     }
 
+    /// Returns whether a listener takes the connections to exactly this address.
+    pub fn listens_at(&self, address: SocketAddrV4) -> bool {
+        self.listener_for(address).is_some()
+    }
+
+    /// Queues a connection from `peer` to exactly this address, if a listener takes it.
+    pub fn queue_incoming_at(&mut self, to: SocketAddrV4, peer: Ipv4Addr) -> Option<FileId> {
+        let listener = self.listener_for(to)?;
+        let peer = SocketAddrV4::new(peer, ephemeral_port(self.next_id()));
+        Some(self.queue_at(listener, to, Some(peer)))
+    }
+
     /// Queues a connection from `peer` for `accept`. Returns `None` if nothing listens on `port`.
     pub fn queue_incoming(&mut self, port: u16, peer: Ipv4Addr) -> Option<FileId> {
         let local = SocketAddrV4::new(

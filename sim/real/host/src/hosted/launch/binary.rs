@@ -35,7 +35,7 @@ use crate::program::{binary_hash, find_server};
 use crate::{DebuggerAttachPoint, NodeScript, ServerBinarySelection};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
-pub(super) const EPOCH: Duration = Duration::secs(1_767_225_600);
+pub(crate) const EPOCH: Duration = Duration::secs(1_767_225_600);
 
 /// A program that has proved to be a server.
 #[derive(Debug)]

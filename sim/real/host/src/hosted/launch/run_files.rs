@@ -6,7 +6,7 @@ use rebound_kernel::MachineShortage;
 use rebound_kernel::directory::{RunFileError, RunTempDir};
 use rebound_sim::real::ServerError;
 
-pub(super) fn create_directory() -> Result<RunTempDir, ServerError> {
+pub(crate) fn create_directory() -> Result<RunTempDir, ServerError> {
     RunTempDir::create().map_err(|error| write_error(&error).of_machine(true))
 }
 
