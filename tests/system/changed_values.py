@@ -3,7 +3,8 @@
 
 The plain servers run in network namespaces, each at the address that the sound files give it. That
 needs root, `ip`, `unshare` and `nsenter`. The script fails if a deployment that does not work gets
-exit code 0 although a server is at hand, or if the start of the files fails too many that work.
+exit code 0 although a server is at hand and the files show the mistake, or if the start of the files
+fails too many that work.
 """
 
 import argparse
@@ -22,6 +23,8 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from decided import has_decided_each
 
 MAX_FALSE_ALARMS = 0.05
+# No host has it. If a process binds it, the files still describe a deployment that could work.
+FOREIGN_ADDRESS = "10.0.0.99"
 DRILL = "drill --drill crash --seeds 1 --clients 1 --jobs 1 --no-advice --no-variations --json"
 
 # The lines of each file, by its name. The name ends with the number of its host.
@@ -73,7 +76,7 @@ def other_values(word: str) -> list[str]:
     if word in ("yes", "no"):
         return ["no" if word == "yes" else "yes"]
     if word.count(".") == 3:
-        return ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.99", "127.0.0.1", "0.0.0.0"]
+        return ["10.0.0.1", "10.0.0.2", "10.0.0.3", FOREIGN_ADDRESS, "127.0.0.1", "0.0.0.0"]
     if len(word) == 40:
         return ["1" * 40, "2" * 40, "f" * 40]
     if word.isdigit():
@@ -106,6 +109,7 @@ def changed_files(number: int) -> tuple[Files, str]:
 
 @dataclass
 class Result:
+    binds_foreign_address: bool
     plain_failure: str
     code: int
     code_without_server: int
@@ -129,7 +133,8 @@ def run_case(number: int, rebound: Path, server: Path) -> Result:
         plain = subprocess.run([*command, str(server), folder], stdout=subprocess.PIPE, text=True, check=True)
 
     start = json.loads(with_server.stdout or "{}").get("start", {})
-    result = Result(plain.stdout.strip(), with_server.returncode, without_server.returncode, start)
+    is_foreign = "`bind " in change and FOREIGN_ADDRESS in change
+    result = Result(is_foreign, plain.stdout.strip(), with_server.returncode, without_server.returncode, start)
     print(
         f"case {number}: {change}\n  plain servers: {result.plain_failure or 'work'}\n"
         f"  exit code {result.code}, and {result.code_without_server} without a server. "
@@ -159,16 +164,19 @@ def main() -> None:
     broken = [result for result in results if result.plain_failure]
     working = [result for result in results if not result.plain_failure]
     false_passes = sum(result.code == 0 for result in broken)
+    undecidable = sum(result.code == 0 and result.binds_foreign_address for result in broken)
     false_alarms = sum("evidence" in result.start for result in working)
     print(
         f"Of {len(broken)} deployments that fail on plain servers, {false_passes} exit with 0, and "
         f"{sum(result.code_without_server == 0 for result in broken)} do without a server.\n"
+        f"{undecidable} of the former bind an address that their host lacks, which no file shows.\n"
         f"Of {len(working)} that work, {sum(result.code != 0 for result in working)} do not exit with 0, "
         f"and the start of the files fails {false_alarms}."
     )
 
     has_both = has_decided_each(["passed", "failed"], (result.start.get("result", "") for result in results))
-    sys.exit(0 if has_both and false_passes == 0 and false_alarms <= MAX_FALSE_ALARMS * len(working) else 1)
+    is_right = false_passes == undecidable and false_alarms <= MAX_FALSE_ALARMS * len(working)
+    sys.exit(0 if has_both and is_right else 1)
 
 
 if __name__ == "__main__":

@@ -125,7 +125,7 @@ impl FileStart {
         deployment: StartableDeployment,
     ) -> FileStart {
         let summary = match stage {
-            StartStage::Launch => "A process does not start from its settings.",
+            StartStage::Launch => "A process refuses one of its settings.",
             StartStage::Health => "Started from its files, the deployment does not become healthy.",
             StartStage::Crash => "Started from its files, the deployment does not fail over.",
             StartStage::Return => "The deployment is not healthy after its primary has restarted.",
@@ -137,7 +137,9 @@ impl FileStart {
         if let Some(doubt) = &deployment.doubt {
             result = FileStartResult::Inconclusive;
             evidence += &format!(" It may work if {doubt}.");
-        } else if deployment.has_announcements && stage != StartStage::Launch {
+        } else if deployment.has_announcements
+            && matches!(stage, StartStage::Health | StartStage::Return)
+        {
             evidence += &format!(
                 " If your network forwards addresses or ports, pass --ignore {FORWARDING}."
             );

@@ -112,12 +112,21 @@ fn a_wrong_identity_or_address_is_the_first_risk() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
-fn a_second_name_for_a_replica_fails() {
-    let monitor = "sentinel monitor other 10.0.0.2 6379 2\nsentinel auth-pass other canary-secret";
-    assert_fails(
-        &with_sentinels("", monitor),
-        "other at 10.0.0.2:6379, which is a replica",
-    );
+fn a_process_that_cannot_listen_fails_on_any_version() {
+    assert_fails(&with_sentinels("", "port 6379"), "both need port 6379");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_second_name_for_a_server_fails() {
+    for (host, evidence) in [
+        ("10.0.0.2", "which is a replica"),
+        ("10.0.0.1", "which has another name too"),
+    ] {
+        let monitor =
+            format!("sentinel monitor other {host} 6379 2\nsentinel auth-pass other canary-secret");
+        assert_fails(&with_sentinels("", &monitor), evidence);
+    }
 }
 
 #[test]

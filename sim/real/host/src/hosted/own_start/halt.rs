@@ -12,6 +12,8 @@ pub(super) enum Halt {
         /// The process whose log may have the reason. The symptom's subject is that process.
         witness: Option<usize>,
     },
+    /// A process has refused a setting, as these sentences say.
+    Refused(String),
     /// A process has ended by itself, for the reason in these sentences.
     Exited(String),
     /// The simulation has failed, which says nothing about the deployment.

@@ -52,14 +52,18 @@ pub(super) fn run(
     };
 
     for &stage in stages {
-        let evidence = match network.pass(stage) {
+        let (stage, evidence) = match network.pass(stage) {
             Ok(()) => continue,
             Err(Halt::Error(error)) => return Err(error),
-            Err(Halt::Exited(evidence)) => evidence,
+            Err(Halt::Refused(evidence)) => (StartStage::Launch, evidence),
+            Err(Halt::Exited(evidence)) if stage == StartStage::Launch => {
+                (StartStage::Health, evidence)
+            }
+            Err(Halt::Exited(evidence)) => (stage, evidence),
             Err(Halt::Unwell { symptom, witness }) => {
                 match witness.and_then(|process| network.processes[process].quote_warning()) {
-                    Some(warning) => format!("{symptom} {warning}"),
-                    None => symptom,
+                    Some(warning) => (stage, format!("{symptom} {warning}")),
+                    None => (stage, symptom),
                 }
             }
         };
@@ -180,14 +184,6 @@ impl Network<'_> {
         let sentinel = self.sentinels()[0];
         let request = ["SENTINEL", "FAILOVER", service];
         self.wait_for(patience, |network| network.ask(sentinel, &request))?;
-
-        // Sentinel promotes before it demotes, so a later recovery does not excuse a time without a
-        // primary.
-        let end = self.now + self.deployment.time_to_connect;
-        while self.now < end {
-            self.check_any_primary()?;
-            self.run_for(CHECK_INTERVAL.times(2))?;
-        }
         self.wait_for(patience, |network| {
             network.check_replaced(service, successor)
         })

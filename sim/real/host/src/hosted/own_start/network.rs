@@ -196,7 +196,7 @@ impl<'a> Network<'a> {
             KernelOutput::Reset(file) => self.close(socket(file), Packet::Reset),
             KernelOutput::Log(line) => self.processes[process].log(&line),
             KernelOutput::Exited { child: false, .. } => {
-                return Err(Halt::Exited(self.processes[process].describe_exit()));
+                return Err(self.processes[process].explain_exit());
             }
             KernelOutput::Listening { up: false, .. }
             | KernelOutput::Exited { child: true, .. }

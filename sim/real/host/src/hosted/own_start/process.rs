@@ -8,6 +8,7 @@ use rebound_sim::real::ServerError;
 use rebound_sim::real::own_start::{OwnProcess, OwnRole};
 use rebound_sim::scenario::truncate;
 
+use super::halt::Halt;
 use crate::hosted::launch::binary::{EPOCH, VerifiedServerBinary};
 use crate::hosted::launch::config::CONFIG_FILE;
 use crate::hosted::launch::run_files::write_error;
@@ -126,14 +127,17 @@ impl<'a> Process<'a> {
     }
 
     /// Says why it has ended.
-    pub(super) fn describe_exit(&self) -> String {
+    pub(super) fn explain_exit(&self) -> Halt {
         let name = &self.own.name;
-        match (&self.refused_setting, &self.last_warning) {
-            (Some(setting), _) => {
-                format!("{name} exits at `{setting}` with \"{}\".", self.last_line)
+        let last_line = &self.last_line;
+        match &self.refused_setting {
+            Some(setting) => {
+                Halt::Refused(format!("{name} exits at `{setting}` with \"{last_line}\"."))
             }
-            (None, Some(warning)) => format!("{name} exits with \"{warning}\"."),
-            (None, None) => format!("{name} exits with \"{}\".", self.last_line),
+            None => {
+                let reason = self.last_warning.as_ref().unwrap_or(last_line);
+                Halt::Exited(format!("{name} exits with \"{reason}\"."))
+            }
         }
     }
 }

@@ -1,5 +1,7 @@
 //! The health and the failovers of a deployment with Sentinels.
 
+use std::collections::BTreeSet;
+
 use rebound_sim::real::own_start::OwnRole;
 
 use super::halt::Halt;
@@ -63,9 +65,10 @@ impl Network<'_> {
         Ok(primary)
     }
 
-    /// Requires that each server that a Sentinel monitors is a working primary.
+    /// Requires that each server that a Sentinel monitors is a working primary, and has one name.
     fn check_monitored(&mut self, sentinel: usize) -> Result<(), Halt> {
         let reply = self.ask(sentinel, &["SENTINEL", "MASTERS"])?;
+        let mut addresses = BTreeSet::new();
         for monitored in reply.items().unwrap_or_default() {
             let subject = format!(
                 "{} monitors {} at {}",
@@ -79,6 +82,14 @@ impl Network<'_> {
                 return Err(Halt::unwell(format!("{subject}, which is a replica.")));
             } else if flags != "master" {
                 return Err(Halt::unwell(format!("{subject} with the flags {flags}.")));
+            }
+
+            // After a failover of one name, each name demotes the other's primary. Whether both
+            // succeed depends on the timing, so one run cannot rule that out.
+            if !addresses.insert(address_of(monitored)) {
+                return Err(Halt::unwell(format!(
+                    "{subject}, which has another name too."
+                )));
             }
         }
         Ok(())

@@ -8,8 +8,6 @@ use super::network::Network;
 /// The key that the client writes.
 pub(super) const KEY: &str = "rebound";
 
-const NO_PRIMARY: &str = "Every server answers INFO with role:slave.";
-
 /// Returns a field of `INFO`.
 pub(super) fn info_field<'t>(info: &'t str, name: &str) -> Option<&'t str> {
     let mut lines = info.lines();
@@ -30,18 +28,6 @@ impl Network<'_> {
     pub(super) fn is_primary(&mut self, server: usize) -> Result<bool, Halt> {
         let info = self.ask_text(server, &["INFO", "replication"])?;
         Ok(info_field(&info, "role") == Some("master"))
-    }
-
-    /// Fails only if each server says that it is a replica. Sentinel closes connections as it works.
-    pub(super) fn check_any_primary(&mut self) -> Result<(), Halt> {
-        for server in self.servers() {
-            match self.is_primary(server) {
-                Ok(false) => {}
-                Ok(true) | Err(Halt::Unwell { .. }) => return Ok(()),
-                Err(halt @ (Halt::Exited(_) | Halt::Error(_))) => return Err(halt),
-            }
-        }
-        Err(Halt::unwell(NO_PRIMARY.to_owned()))
     }
 
     /// Requires a working link of each replica, and returns the primaries.
@@ -70,7 +56,7 @@ impl Network<'_> {
     pub(super) fn check_single_primary(&mut self) -> Result<usize, Halt> {
         match self.check_replication()?[..] {
             [primary] => Ok(primary),
-            [] => Err(Halt::unwell(NO_PRIMARY.to_owned())),
+            [] => Err(Halt::unwell("Every server is a replica.".to_owned())),
             [first, second, ..] => Err(Halt::unwell(format!(
                 "{} and {} are both primaries.",
                 self.name(first),
