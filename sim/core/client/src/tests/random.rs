@@ -87,6 +87,9 @@ fn impatient(preset: &ClientLibraryPreset) -> Policy {
     let mut policy = preset.policy();
     policy.command_timeout = policy.command_timeout.or(Some(Duration::secs(5)));
     policy.dial_timeout = policy.dial_timeout.min(Duration::secs(30));
+    if let Some(sentinel) = &mut policy.sentinel {
+        sentinel.waits_forever = false;
+    }
     policy
 }
 
