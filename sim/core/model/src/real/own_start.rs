@@ -62,7 +62,7 @@ pub enum OwnRole {
 /// A part of the procedure that a deployment must pass.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum StartStage {
-    /// Each process accepts its settings, and keeps running.
+    /// Each process accepts its settings.
     Launch,
     /// The processes find each other, and a client is served.
     Health,

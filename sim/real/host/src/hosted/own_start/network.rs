@@ -132,7 +132,9 @@ impl<'a> Network<'a> {
 
         let now = self.now.max(next);
         self.now = now;
-        while let Some((_, socket, packet)) = self.packets.pop_front_if(|(at, ..)| *at <= now) {
+        while self.packets.front().is_some_and(|(at, ..)| *at <= now)
+            && let Some((_, socket, packet)) = self.packets.pop_front()
+        {
             self.deliver(socket, &packet);
         }
         for process in 0..self.processes.len() {
