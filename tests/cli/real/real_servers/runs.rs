@@ -397,7 +397,7 @@ fn a_shrunk_scenario_reproduces_the_finding_and_names_no_program() {
     let small = std::fs::read_to_string(workspace.path().join("small.json")).unwrap();
     assert_eq!(
         serde_json::from_str::<serde_json::Value>(&small).unwrap()["version"],
-        "9.1"
+        "9.1.0"
     );
     let report = workspace.json("run small.json", &server);
     assert!(
