@@ -41,6 +41,7 @@ from referee_verdict import (
     Truth,
     bound_gaps,
     find_allowed_results,
+    may_be_two_calls,
 )
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
@@ -245,7 +246,10 @@ class Referee:
             self.check_count("lost_writes", figures["lost_writes"], [truth.lost_writes])
 
         duplicates = [run.duplicates for run in truth.runs]
-        self.check_count("duplicates", figures["duplicates"], duplicates)
+        if may_be_two_calls(self.case, truth):
+            self.require(figures["duplicates"] is None, "duplicates: the table has a count")
+        else:
+            self.check_count("duplicates", figures["duplicates"], duplicates)
 
         lost_messages = [run.lost_messages for run in truth.runs]
         self.check_count("lost_messages", figures.get("lost_messages", 0), lost_messages)

@@ -44,7 +44,7 @@ def falsify(code: int, result: str, figures: dict) -> dict[str, Row]:
     }
     for name in COUNTS:
         changes[f"no {name}"] = {name: 0} if name in figures else {}
-        changes[f"99 more {name}"] = {name: figures.get(name, 0) + 99}
+        changes[f"99 more {name}"] = {name: (figures.get(name) or 0) + 99}
         changes[f"unknown {name}"] = {name: None}
 
     rows = {name: (code, result, figures | change) for name, change in changes.items()}

@@ -128,6 +128,12 @@ def claim_cut_short_delay(case: Case, truth: Truth, limit: float) -> Claim:
     return Claim("a delay that was cut short", is_certain=False, is_possible=is_possible)
 
 
+def may_be_two_calls(case: Case, truth: Truth) -> bool:
+    """On request, the resend of a write without a value of its own looks like a second call."""
+    lacks_values = "incr" in case.program or "set-nx" in case.program
+    return case.is_on_request and lacks_values and truth.has_repeated_effect
+
+
 def list_failures(case: Case, truth: Truth) -> list[Claim]:
     claims = [
         claim_excess("an outage", bound_outage(case, truth), case.max_outage),
@@ -142,7 +148,8 @@ def list_failures(case: Case, truth: Truth) -> list[Claim]:
     if case.test:
         claims.append(claim_excess("a client's delay", bound_delay(truth), MAX_DELAY))
         claims.append(claim_cut_short_delay(case, truth, MAX_DELAY / 2))
-        claims.append(Claim("a resend with an effect", truth.has_repeated_effect))
+        is_visible = truth.has_repeated_effect and not may_be_two_calls(case, truth)
+        claims.append(Claim("a resend with an effect", is_visible))
         if case.deployment == "sentinel":
             claims.append(claim_ignored_switch(truth))
     return claims
@@ -171,6 +178,7 @@ def list_doubts(case: Case, truth: Truth) -> list[Claim]:
     return [
         Claim("a limit on an unfinished outage", is_cut_short and case.max_outage is not None),
         claim_cut_short_delay(case, truth, MAX_OK_DELAY),
+        Claim("a resend or a second call", may_be_two_calls(case, truth)),
         Claim("a probe's loss, where none is allowed", can_lose and case.max_lost_writes == 0),
     ]
 
