@@ -121,7 +121,7 @@ PROGRAMS = [
         "dns",
         "crash",
         Settings(),
-        varied("backoff", range(11, 19)),
+        varied("backoff", range(14, 22)),
     ),
     Program(
         "timeout-behind-sentinel",

@@ -54,7 +54,7 @@ def run(rebound: str, case: Case, failovers: str) -> subprocess.CompletedProcess
         command += ["--set", "sentinel:requirepass=sentinels-secret"]
 
     command += ["--", sys.executable, "-B", "-S", str(CLIENT), case.mode, *of_program]
-    if case.failover == "replica-loss":
+    if case.failover in ("replica-loss", "loading-replica"):
         command.append("--replica")
     with tempfile.TemporaryDirectory() as folder:
         return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)

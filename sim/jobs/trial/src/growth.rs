@@ -51,6 +51,9 @@ pub struct RowHarmChange {
     pub grown_seeds: u64,
 }
 
+/// The time that more frequent writes can add to a loss, by filling more of the same window.
+const LOST_TIME_NOISE_NS: u64 = 250_000_000;
+
 /// The harm that a baseline has for one row.
 #[derive(Copy, Clone, Debug)]
 pub struct StoredHarm<'a> {
@@ -83,8 +86,14 @@ impl StoredHarm<'_> {
         if self.has_other_traffic
             && let Some((before, after)) = stored.final_lost_span().zip(current.final_lost_span())
         {
-            changes.retain(|change| change.harm != Harm::LostData);
-            changes.splice(..0, HarmChange::of_lost_spans(before, after));
+            // A short loss can multiply within the margin of an outage. Its count then decides.
+            let by_time = HarmChange::of_lost_spans(before, after);
+            let has_multiplied =
+                after > before.saturating_mul(2).saturating_add(LOST_TIME_NOISE_NS);
+            if by_time.is_some() || !has_multiplied {
+                changes.retain(|change| change.harm != Harm::LostData);
+                changes.splice(..0, by_time);
+            }
         }
 
         // The length of an outage until a repair is only that of the trial's fault.
@@ -217,6 +226,25 @@ mod tests {
                 &FailoverFigures::new(Some(50), secs(2))
             ),
             []
+        );
+    }
+
+    #[test]
+    fn more_lost_writes_are_a_growth_only_if_they_cover_more_time() {
+        let losing_in = |writes, millis: u64| FailoverFigures {
+            lost_span_ns: Some(millis * 1_000_000),
+            ..losing(writes)
+        };
+
+        assert_eq!(changed(&losing_in(136, 9_000), &losing_in(900, 9_500)), []);
+        assert_eq!(changed(&losing_in(1, 17), &losing_in(20, 100)), []);
+        assert_eq!(
+            changed(&losing_in(1, 17), &losing_in(9, 820)),
+            [Harm::LostData]
+        );
+        assert_eq!(
+            changed(&losing_in(90, 3_000), &losing_in(90, 9_000)),
+            [Harm::LostData]
         );
     }
 
