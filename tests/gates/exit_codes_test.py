@@ -72,7 +72,7 @@ class Subject:
 
 
 HARMFUL = [
-    Subject("dropped-job", "crash", "role=popper", "lost-data", "drops=1"),
+    Subject("dropped-job", "restart", "role=popper", "lost-data", "drops=1"),
     Subject("patient-check", "lost-reply", "role=worker patience=40", "lost-data", "strands=1", request="LMOVE"),
     Subject("endless-check", "lost-reply", "role=worker patience=400", "lost-data", "strands=1", request="LMOVE"),
     Subject("late-check", "lost-reply", "role=worker patience=9 lingers=20", "lost-data", "strands=1", request="LMOVE"),
@@ -93,7 +93,8 @@ HARMFUL = [
 HEALTHY = [
     Subject("sessions", "crash", "role=writer"),
     Subject("lost-reply", "lost-reply", "role=writer"),
-    Subject("kept-job", "crash", "role=popper"),
+    # A crash can lose the reply to its LPOP, and with it a job.
+    Subject("kept-job", "restart", "role=popper"),
     Subject("redelivery", "lost-reply", "role=worker patience=120"),
     Subject("asking", "slot-migration", "role=reader asking=before"),
     Subject("known-resend", "lost-reply", "role=writer resends=1", needs_baseline=True),
