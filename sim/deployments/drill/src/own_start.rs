@@ -103,14 +103,14 @@ impl FileStart {
 
     fn passed(last: StartStage, server: &Behaviour, deployment: StartableDeployment) -> FileStart {
         let faults = if last == StartStage::Failback {
-            "a crash and a failback"
+            "a crash and a planned failover"
         } else {
             "a restart"
         };
         FileStart {
             result: FileStartResult::Passed,
             summary: format!(
-                "The files started on {}, and survived {faults}.",
+                "The files started on {}, and were healthy after {faults}.",
                 server.name
             ),
             evidence: None,

@@ -83,7 +83,7 @@ pub enum OwnStartResult {
     Failed {
         /// That stage.
         stage: StartStage,
-        /// What was wrong at its end, with a reply or a log line, as sentences.
+        /// The symptom at its end, with a reply or a log line, as sentences.
         evidence: String,
     },
 }

@@ -7,7 +7,7 @@ use rebound_sim::real::ServerError;
 pub(super) enum Halt {
     /// Something is wrong, but may yet come right.
     Unwell {
-        /// What is wrong, as sentences.
+        /// The failed condition, as sentences.
         symptom: String,
         /// The process whose log may have the reason. The symptom's subject is that process.
         witness: Option<usize>,

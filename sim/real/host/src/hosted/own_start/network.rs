@@ -119,7 +119,7 @@ impl<'a> Network<'a> {
         Ok(())
     }
 
-    /// Runs the next moment at which anything happens. Returns false if there is none before `end`.
+    /// Processes the next events. Returns false if none is due before `end`.
     pub(super) fn advance(&mut self, end: Time) -> Result<bool, Halt> {
         let kernels = self.processes.iter().flat_map(|process| &process.kernel);
         let turns = kernels.map(|kernel| kernel.next_turn());
