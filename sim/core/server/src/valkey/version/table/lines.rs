@@ -6,6 +6,8 @@ pub(super) struct ValkeyLine {
     pub(super) newest: &'static str,
     /// The other names of the newest patch.
     pub(super) aliases: &'static [&'static str],
+    /// The release candidates that have the rules of `first`.
+    pub(super) candidates: &'static [&'static str],
     /// The description of the first patch.
     pub(super) summary: &'static str,
     /// The source code or the recordings from which the rules were taken.
@@ -17,6 +19,7 @@ pub(super) const VALKEY_LINES: [ValkeyLine; 7] = [
         first: "7.2.4",
         newest: "7.2.17",
         aliases: &["7.2"],
+        candidates: &[],
         summary: "no CLIENT CAPA, no redirects: a replica answers writes with READONLY",
         source: "7.2.7 server.c:3833 processCommand",
     },
@@ -24,6 +27,7 @@ pub(super) const VALKEY_LINES: [ValkeyLine; 7] = [
         first: "8.0.0-rc1",
         newest: "8.0.0-rc1",
         aliases: &["none"],
+        candidates: &[],
         summary: "redirects whenever it is a replica, before it checks the pause or the failover \
                   state: issue 821",
         source: "8.0.0-rc1 server.c:3771 processCommand, redirect at 3905",
@@ -32,6 +36,7 @@ pub(super) const VALKEY_LINES: [ValkeyLine; 7] = [
         first: "8.0.0",
         newest: "8.0.14",
         aliases: &["8.0"],
+        candidates: &["8.0.0-rc2"],
         summary: "while its failover is in progress, postpones what it would redirect (PR 871); a \
                   redirect makes a transaction abort (PR 895)",
         source: "8.0.1 server.c:3808 processCommand, redirect at 3942; recordings of 8.0.1 and 8.0.9",
@@ -40,6 +45,7 @@ pub(super) const VALKEY_LINES: [ValkeyLine; 7] = [
         first: "8.1.0",
         newest: "8.1.13",
         aliases: &["8.1"],
+        candidates: &[],
         summary: "in a cluster replicas of several failed primaries wait for each other (PR 1018), \
                   and role changes are broadcast at once (PR 1295)",
         source: "8.1.1 and 8.1.7 cluster_legacy.c; recordings of 8.1.8",
@@ -48,6 +54,7 @@ pub(super) const VALKEY_LINES: [ValkeyLine; 7] = [
         first: "9.0.0",
         newest: "9.0.9",
         aliases: &["9.0"],
+        candidates: &[],
         summary: "redirects blocked clients when its failover has succeeded, or at REPLICAOF (PR \
                   2329); loads the snapshot of a full resync at its next replicationCron (PR \
                   1784); in a cluster elects after a thirtieth of the node timeout (PR 2449)",
@@ -57,6 +64,7 @@ pub(super) const VALKEY_LINES: [ValkeyLine; 7] = [
         first: "9.1.0",
         newest: "9.1.5",
         aliases: &["9.1"],
+        candidates: &[],
         summary: "a failover that ends in a dual-channel resync succeeds (PR 2659); in a cluster \
                   the best replica elects itself at once (PR 2227); Sentinel keeps old reports \
                   that the primary is down (PR 2763)",
@@ -66,6 +74,7 @@ pub(super) const VALKEY_LINES: [ValkeyLine; 7] = [
         first: "9.2.0",
         newest: "9.2.2",
         aliases: &["9.2"],
+        candidates: &[],
         summary: "in a cluster primaries send vote refusals (PR 3833), late votes do not count (PR \
                   4655), and replicas redirect commands without keys (PR 3505)",
         source: "9.2.2 cluster_legacy.c and server.c; compared with 9.2.2",

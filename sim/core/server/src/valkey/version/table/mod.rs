@@ -108,9 +108,16 @@ fn patches_of(line: &ValkeyLine) -> Vec<Behaviour> {
             summary += &format!("; since {name}, {changes}");
         }
 
+        let aliases = if release == newest {
+            line.aliases
+        } else if release == first {
+            line.candidates
+        } else {
+            &[]
+        };
         patches.push(Behaviour {
             name: name.leak(),
-            aliases: if release == newest { line.aliases } else { &[] },
+            aliases,
             summary: summary.clone().leak(),
             source: line.source,
             ..rules_of(release)
