@@ -1,7 +1,7 @@
 //! Warnings that a run on the model uses something that the model ignores or is known to get wrong.
 //!
-//! Each entry is a difference that can change a verdict. `docs/formats.md#server-model` has the
-//! main ones.
+//! Each entry is a difference that can change a verdict. Also list it in
+//! `reports/fidelity.md#known-differences`.
 
 use itertools::Itertools;
 use rebound_engine::{Duration, Time};
