@@ -132,7 +132,7 @@ impl Trial {
     /// Returns the same trial with a longer load after its faults, unless that would be too long.
     pub fn with_longer_load(&self) -> Option<Trial> {
         Some(Trial {
-            plan: Arc::new(with_longer_load(&self.plan)?),
+            plan: Arc::new(with_longer_load(&self.plan, Duration::ZERO)?),
             ..self.clone()
         })
     }
@@ -143,6 +143,7 @@ impl Trial {
         execute: impl Fn(Arc<Plan>) -> Result<TrialRun, E>,
     ) -> Result<MeasuredTrial, E> {
         let mut runs = vec![execute(Arc::clone(&self.plan))?];
+        follow_election(&mut runs[0], &execute)?;
         let followed_for = follow_program(&mut runs[0], &execute)?;
         let mut figures = runs[0].figures();
 
@@ -163,12 +164,13 @@ impl Trial {
                 continue;
             }
 
+            let later_end = end.at + prolongation(&runs[0]);
             let longer = match prolonged(&runs[0], end.at) {
                 Some(plan) => Some(execute(Arc::new(plan))?),
                 None => None,
             };
             for outage in outlasting {
-                let length = whole_length(outage, end, longer.as_ref());
+                let length = whole_length(outage, end, later_end, longer.as_ref());
                 figures.include(&MeasuredOutage::new(outage, length));
             }
             let Some(longer) = longer else { continue };
@@ -183,10 +185,7 @@ impl Trial {
             }
 
             // No client is to blame for giving up on servers that stayed down.
-            let has_failed_over = longer
-                .events
-                .promoted_at
-                .is_some_and(|at| at < end.at + prolongation(&self.plan));
+            let has_failed_over = longer.events.promoted_at.is_some_and(|at| at < later_end);
             if has_failed_over || figures.outage().ends() {
                 runs.push(longer);
             }
@@ -216,6 +215,21 @@ fn lost_span_ns(runs: &[TrialRun], outage: OutageLength) -> Option<u64> {
     }
 }
 
+/// Replaces a `run` that ends while Sentinel still retries with one that has time for two more elections.
+fn follow_election<E>(
+    run: &mut TrialRun,
+    execute: impl Fn(Arc<Plan>) -> Result<TrialRun, E>,
+) -> Result<(), E> {
+    let is_open = run.outages.iter().any(|outage| run.outlasts_load(outage));
+    if is_open
+        && let Some(pause) = run.election_pause()
+        && let Some(plan) = with_longer_load(&run.plan, pause.times(2))
+    {
+        *run = execute(Arc::new(plan))?;
+    }
+    Ok(())
+}
+
 /// Tells a program that recovers late, as when a DNS cache expires, from one that never does. A longer
 /// run replaces `run` if it shows the recovery. If the same outage is still open at the end of
 /// that run, this returns its length.
@@ -230,7 +244,7 @@ fn follow_program<E>(
         return Ok(None);
     }
 
-    let Some(plan) = with_longer_load(&run.plan) else {
+    let Some(plan) = with_longer_load(&run.plan, Duration::ZERO) else {
         return Ok(None);
     };
     let longer = execute(Arc::new(plan))?;
@@ -258,10 +272,12 @@ fn follow_program<E>(
     Ok(length)
 }
 
-/// Returns the length of an outage that outlasted a fault, given the run with the prolonged fault.
+/// Returns the length of an outage that outlasted a fault, given the run in which that lasts until
+/// `later_end`.
 fn whole_length(
     outage: &ExplainedOutage,
     end: FaultEnd,
+    later_end: Time,
     longer: Option<&TrialRun>,
 ) -> OutageLength {
     let Some(longer) = longer.filter(|run| !run.is_cut_short()) else {
@@ -276,7 +292,7 @@ fn whole_length(
 
         // A very long timeout outlasts both faults, but does not grow with them.
         let has_grown = later.length_ns() > outage.length_ns() + REACTION_TIME.0;
-        let follows_fault = has_grown && spans(later, end.at + prolongation(&longer.plan));
+        let follows_fault = has_grown && spans(later, later_end);
         let length = if later.ended && !follows_fault {
             OutageLength::Ns(later.length_ns())
         } else if end.is_restart {

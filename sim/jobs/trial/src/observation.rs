@@ -18,6 +18,7 @@ use rebound_scenario::scenario::programs::ProgramExecution;
 use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use rebound_scenario::scenario::steps::StepSpec;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
+use rebound_server::sentinel::SentinelEvent;
 use rebound_server::valkey::{NodeId, Role, ServerEvent};
 
 use crate::catalogue::FailoverKind;
@@ -61,6 +62,10 @@ pub struct FailoverEvents {
     pub(crate) step_times: BTreeMap<usize, Time>,
     /// The first promotion of a replica after the first step.
     pub(crate) promoted_at: Option<Time>,
+    /// True if a Sentinel has stood for election.
+    pub(crate) has_candidate: bool,
+    /// True if one has won.
+    pub(crate) has_leader: bool,
     /// The first restart of a node.
     pub(crate) restarted_at: Option<Time>,
     pub(crate) has_fault: bool,
@@ -122,6 +127,15 @@ pub struct TrialRun {
 }
 
 impl TrialRun {
+    /// Returns the pause after which Sentinels whose failovers have promoted nobody try again
+    /// (`sentinelStartFailoverIfNeeded`, 8.0.1, sentinel.c). A program is not kept waiting for it.
+    pub(crate) fn election_pause(&self) -> Option<Duration> {
+        let sentinel = self.plan.sentinel.as_ref()?;
+        let is_open = self.events.has_candidate && self.events.promotions.is_empty();
+        (is_open && self.plan.programs().is_none())
+            .then(|| sentinel.config.failover_timeout.times(2))
+    }
+
     /// Returns the role that a node had last reported by `time`.
     pub fn role_at(&self, node: NodeId, time: Time) -> Option<Role> {
         let mut reports = self.events.roles.iter();
@@ -390,7 +404,9 @@ impl Sink for TrialObserver {
                 }
             }
             Event::Sentinel { what, .. } => {
-                self.events.has_fault |= what.is_process_event() && record.at > Time::ZERO
+                self.events.has_fault |= what.is_process_event() && record.at > Time::ZERO;
+                self.events.has_candidate |= what == SentinelEvent::TryFailover;
+                self.events.has_leader |= what == SentinelEvent::ElectedLeader;
             }
             Event::Net(TcpEvent::Dialled { from, to, .. }) => {
                 let plan = &self.state.plan;

@@ -8,8 +8,13 @@ use rebound_scenario::scenario::{ActionKind, Plan};
 use crate::observation::TrialRun;
 
 /// Returns the time that is added to a fault or a load. It outlasts the usual timeouts and DNS caches
-/// of 30 s, and the time that a client may take to recover.
-pub(crate) fn prolongation(plan: &Plan) -> Duration {
+/// of 30 s, the time that a client may take to recover, and Sentinel's pause after a split vote.
+pub(crate) fn prolongation(run: &TrialRun) -> Duration {
+    let pause = run.election_pause().filter(|_| !run.events.has_leader);
+    usual_prolongation(&run.plan) + pause.unwrap_or_default()
+}
+
+fn usual_prolongation(plan: &Plan) -> Duration {
     Duration::secs(45).max(plan.checks.stuck_client.within)
 }
 
@@ -75,10 +80,12 @@ pub(crate) fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
     ends
 }
 
-/// Returns the scenario whose load goes on for another [`prolongation`] after the same faults.
-pub(crate) fn with_longer_load(plan: &Plan) -> Option<Plan> {
+/// Returns the scenario whose load goes on for a while after the same faults, and for `extra`.
+pub(crate) fn with_longer_load(plan: &Plan, extra: Duration) -> Option<Plan> {
+    let end = Duration(plan.limits.load_until.0) + usual_prolongation(plan) + extra;
+
     let mut scenario = ScenarioDraft::of(plan);
-    scenario.set_phase(RunPhase::LoadUntil, prolong(plan, plan.limits.load_until));
+    scenario.set_phase(RunPhase::LoadUntil, end);
     scenario.validate(&plan.path).ok()
 }
 
@@ -97,6 +104,7 @@ pub fn with_time_to_end(plan: &Plan) -> Option<Plan> {
 /// would be too long.
 pub(crate) fn prolonged(run: &TrialRun, end: Time) -> Option<Plan> {
     let plan = &run.plan;
+    let added = prolongation(run);
     let mut steps = steps::read(plan);
     for (&index, &due) in &run.events.step_times {
         let step = steps.get_mut(index)?;
@@ -110,18 +118,19 @@ pub(crate) fn prolonged(run: &TrialRun, end: Time) -> Option<Plan> {
             step.at.as_mut().or(delay)
         };
         if let Some(time) = time {
-            *time += prolongation(plan);
+            *time += added;
         }
     }
 
     let mut scenario = ScenarioDraft::of(plan);
     scenario.set_timeline(&steps);
-    scenario.set_phase(RunPhase::FaultsUntil, prolong(plan, plan.limits.heal_at));
-    scenario.set_phase(RunPhase::LoadUntil, prolong(plan, plan.limits.load_until));
+    scenario.set_phase(
+        RunPhase::FaultsUntil,
+        Duration(plan.limits.heal_at.0) + added,
+    );
+    scenario.set_phase(
+        RunPhase::LoadUntil,
+        Duration(plan.limits.load_until.0) + added,
+    );
     scenario.validate(&plan.path).ok()
-}
-
-/// Returns the new length of a phase that ends at `end`.
-fn prolong(plan: &Plan, end: Time) -> Duration {
-    Duration(end.0) + prolongation(plan)
 }

@@ -259,7 +259,7 @@ impl TrialRun {
         // A program ends when it likes, so its last request may just happen to be one that failed.
         let is_too_short = self.plan.programs().is_some() && !outage.is_without_recovery();
 
-        if self.outlasts_load(outage) && !is_too_short {
+        if self.outlasts_load(outage) && !is_too_short && self.election_pause().is_none() {
             OutageLength::NeverEnds
         } else {
             OutageLength::observed(outage.length_ns(), outage.ended)
