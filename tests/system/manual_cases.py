@@ -19,7 +19,7 @@ from manual_deployment import NAME, Deployment, info, require, restart, start
 from manual_fitness import Rule
 from manual_page import ROOT, Procedures
 from manual_reader import SINCE_9_1, Reader, StopError, backup_of, has_version
-from plain_servers import HOST, PlainProcess, wait_until
+from plain_servers import HOST, PlainProcess, reserve_port, wait_until
 
 PASSWORD = "secret"
 FINAL_BACKUP = "Take a final backup"
@@ -902,3 +902,24 @@ def former_primary_is_down(trial: Trial) -> None:
     trial.stops(trial.reader(primary, former), "Check the replication, step 1", return_as_replica)
     deployment.writer.start()
     trial.succeeds(primary, former)
+
+
+@case("Reintroduce the nodes of a cluster")
+def all_nodes_have_moved(trial: Trial) -> None:
+    """On one loopback address, new ports stand for the new addresses of pods."""
+    deployment = trial.deployment
+    primary = deployment.start_cluster([])
+    replica = deployment.join(primary, [])
+    deployment.wait_for_replicas(primary)
+
+    nodes = [*deployment.servers, *deployment.other_shards]
+    for node in nodes:
+        node.kill()
+    for node in nodes:
+        node.port, node.bus_port = reserve_port(deployment.cleanup), reserve_port(deployment.cleanup)
+        write_setting(node, f"port {node.port}\ncluster-port {node.bus_port}")
+        start(node)
+    wait_until(lambda: all("cluster_state:fail" in node.ask("CLUSTER INFO") for node in nodes))
+    wait_until(lambda: "fail?" in primary.ask("CLUSTER NODES"))
+
+    trial.succeeds(primary, replica)

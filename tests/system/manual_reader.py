@@ -245,6 +245,10 @@ class Reader:
             "The replica, if the primary has a password": only_if(deployment.password, target),
             "Each replica": replicas,
             "Each server": servers,
+            "Each node": [*servers, *deployment.other_shards],
+            "Each node but the target": [
+                node for node in [*servers, *deployment.other_shards] if node is not target
+            ],
             "Each server's host that you can reach": servers,
             "Each server but the target": [server for server in servers if server is not target],
             "Each server that runs": running,
@@ -269,6 +273,7 @@ class Reader:
             "port": deployment.port_of(self.primary),
             "target-host": HOST,
             "target-port": deployment.port_of(self.target),
+            "target-bus-port": self.target.bus_port,
             "name": NAME,
             "replicas": len(deployment.servers) - 1,
             "sentinels": len(deployment.sentinels),
