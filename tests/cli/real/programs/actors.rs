@@ -62,6 +62,18 @@ pub fn test_with_resend(options: &str, request: &str) -> String {
     )
 }
 
+/// Returns the output of a failing `test` of a program that resends `request` after a crash.
+pub fn test_with_crash(options: &str, request: &str) -> String {
+    let lab = lab(&json!({}));
+    lab.write("request", request);
+    let test = format!("test {options} --duration 5s --max-time 0 --failover crash");
+    output(
+        &lab,
+        &format!("{test} -- python3 -S app.py retries \"$(cat request)\" 0.03"),
+        1,
+    )
+}
+
 /// Returns the causes of the findings of a program that resends `request` after a lost reply.
 pub fn causes_after_resend(options: &str, request: &str, delay: f32) -> Vec<String> {
     let clog = json!({"from": "app", "to": "a", "direction": "backward", "lasts": "20ms"});

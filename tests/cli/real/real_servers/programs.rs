@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::{Workspace, server};
-use crate::real::programs::actors::{causes_after_resend, test_with_resend};
+use crate::real::programs::actors::{causes_after_resend, test_with_crash, test_with_resend};
 use crate::real::programs::network;
 use crate::real::programs::resends::{self, COMMON_CASES, REAL_SERVER_CASES};
 
@@ -159,6 +159,17 @@ fn resends_of_scripts_do_not_pass_without_a_replication_stream() {
         ("MULTI; INCR @; EXPIRE @ 99; EXEC", "effect-again"),
     ];
     resends::assert_judged(&json!({"nodes": [{"name": "a"}]}), &options, &cases);
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_script_that_is_resent_to_the_successor_is_judged() {
+    let options = format!("--server {}", server("9.1.0").display());
+    let text = test_with_crash(
+        &options,
+        "EVAL \"redis.call('RPUSH', KEYS[1], ARGV[1])\" 1 k {}",
+    );
+    assert!(text.contains("FAILED: duplicate-write"), "{text}");
 }
 
 #[test]

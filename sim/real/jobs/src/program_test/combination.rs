@@ -16,6 +16,7 @@ use rebound_sim::scenario::programs::requests::{
     ProgramRequest, RequestRisk, RequestStage, RequestTrigger,
 };
 use rebound_sim::scenario::steps::{self, StepSpec, TriggerSpec};
+use rebound_sim::valkey::NodeId;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript, FailoverStart};
 use rebound_trial::lasting::LateTraffic;
 use rebound_trial::observation::last_contact;
@@ -352,10 +353,20 @@ impl<'a> Combination<'a> {
         let trigger = self.trigger(&deployment.plan);
         let start = trigger.at.map_or(kind.example.sent_at, |at| Time(at.0));
         let mut scenario = deployment.scenario(self.failover, script, &trigger, start, observation);
+        if self.repeats_script_at_successor() {
+            deployment.add_spare_replica(&mut scenario, kind.example.node.unwrap_or(NodeId(0)));
+        }
         if let Some(saved) = self.saved {
             self.use_saved_steps(&mut scenario, saved, &trigger, observation);
         }
         (scenario, kind.works_until)
+    }
+
+    /// Returns whether the primary dies between a script and its reply, so that a resend meets another node.
+    fn repeats_script_at_successor(&self) -> bool {
+        let command = &self.kind.example.command;
+        let is_script = command.starts_with("EVAL") || command.starts_with("FCALL");
+        is_script && self.failover == FailoverKind::Crash && self.stage == RequestStage::BeforeReply
     }
 
     /// Returns the time or the condition with which the failover begins.

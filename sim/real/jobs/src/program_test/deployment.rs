@@ -8,7 +8,7 @@ use rebound_sim::scenario::draft::{ClientGroupDraft, DnsRecordDraft, RunPhase, S
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_sim::scenario::steps::{ActionSpec, NameList, StepSpec};
 use rebound_sim::scenario::{ManagedService, Plan, StepTiming};
-use rebound_sim::valkey::{AddressBook, Behaviour, Persistence};
+use rebound_sim::valkey::{AddressBook, Behaviour, NodeId, Persistence};
 use rebound_trial::catalogue::{
     FailoverKind, FailoverScript, LOAD_TIME, NodeAddressing, RequestSymptom, empty_primary,
     has_shard_names,
@@ -17,7 +17,9 @@ use rebound_trial::churn::DEFAULT_STORM_LIMIT;
 use rebound_trial::observation::stops_sentinel;
 use rebound_trial::platform::move_to_service;
 use rebound_trial::request_site::{fault_length, reaction_length};
-use rebound_trial::site::{DEMOTION_TIME, FailoverSite, failover_time, first_successor};
+use rebound_trial::site::{
+    DEMOTION_TIME, FailoverSite, failover_time, first_successor, replicas_of,
+};
 use rebound_trial::steps::{after, path, reset, then};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -427,6 +429,29 @@ impl TestDeployment {
         scenario.set_phase(RunPhase::FaultsUntil, faults_until);
         scenario.set_phase(RunPhase::LoadUntil, faults_until + observation);
         scenario
+    }
+
+    /// Gives the only replica of `primary` a replica for the time after its promotion. Only a
+    /// replication stream shows which writes a script has made.
+    pub(super) fn add_spare_replica(&self, scenario: &mut ScenarioDraft, primary: NodeId) {
+        const NAME: &str = "spare-replica";
+
+        let plan = &self.plan;
+        let replicas: Vec<NodeId> = replicas_of(plan, primary).collect();
+        let [successor] = replicas[..] else {
+            return;
+        };
+        if self.version.binaries().is_none() || replicas_of(plan, successor).next().is_some() {
+            return;
+        }
+
+        if plan.cluster.is_some() {
+            // A cluster has no replica of a replica.
+            scenario.add_node(NAME, Some(plan.node_name(primary)));
+            scenario.set_node_setting(plan.nodes.len(), "cluster-replica-no-failover", true);
+        } else {
+            scenario.add_node(NAME, Some(plan.node_name(successor)));
+        }
     }
 
     /// Returns the start of a program such that the drill's own fault meets it at the point that the

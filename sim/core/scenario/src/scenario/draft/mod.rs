@@ -218,6 +218,11 @@ impl ScenarioDraft {
         self.document["config"][name] = json!(value);
     }
 
+    /// Sets a setting of the node at `index`.
+    pub fn set_node_setting(&mut self, index: usize, name: &str, value: impl Serialize) {
+        self.document["nodes"][index]["config"][name] = json!(value);
+    }
+
     /// Removes the `config` of all nodes. Each node keeps its own.
     pub fn remove_settings(&mut self) {
         self.remove("config");
