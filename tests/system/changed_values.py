@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """Changes one value in the files of a sound deployment, and compares `drill` with plain servers.
 
-The plain servers run in network namespaces, each at the address that the sound files give it. That
-needs root, `ip`, `unshare` and `nsenter`. The script fails if a deployment that does not work gets
-exit code 0 although a server is at hand and the files show the mistake, or if the start of the files
-fails too many that work.
+`drill` gets them as plain files, in a Compose file or in a StatefulSet. The plain servers run in network
+namespaces, each at the address that the sound files give it. That needs root, `ip`, `unshare` and
+`nsenter`. The script fails if too many deployments that do not work get exit code 0 although the files
+show the mistake, or if too many that work get another.
 """
 
 import argparse
@@ -17,18 +17,38 @@ import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Literal
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from decided import has_decided_each
 
 MAX_FALSE_ALARMS = 0.05
+MAX_FALSE_PASSES_WITHOUT_SERVER = 0.03
 # No host has it. If a process binds it, the files still describe a deployment that could work.
 FOREIGN_ADDRESS = "10.0.0.99"
 DRILL = "drill --drill crash --seeds 1 --clients 1 --jobs 1 --no-advice --no-variations --json"
 
 # The lines of each file, by its name. The name ends with the number of its host.
 Files = dict[str, list[str]]
+Format = Literal["plain", "compose", "kubernetes"]
+
+STATEFUL_SET = """
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  replicas: 6
+  template:
+    spec:
+      containers:
+        - name: valkey
+          image: valkey/valkey:9.1
+          command: [valkey-server, /conf/valkey.conf]
+          volumeMounts: [{name: conf, mountPath: /conf}, {name: data, mountPath: /data}]
+      volumes: [{name: conf, configMap: {name: db}}]
+  volumeClaimTemplates: [{metadata: {name: data}}]
+"""
 
 
 def server_lines(host: int) -> list[str]:
@@ -71,6 +91,42 @@ def cluster_files() -> Files:
     }
 
 
+def pod_files() -> Files:
+    """Returns the nodes of a cluster that share one file, which therefore has no address."""
+    return {name: [line for line in lines if "10.0.0." not in line] for name, lines in cluster_files().items()}
+
+
+def write_inputs(files: Files, form: Format, folder: Path) -> list[str]:
+    """Writes the files for the plain servers, and returns the inputs of `drill`."""
+    texts = {name: "\n".join([*lines, ""]) for name, lines in files.items()}
+    for name, text in texts.items():
+        (folder / f"{name}.conf").write_text(text)
+
+    if form == "kubernetes":
+        config = {"kind": "ConfigMap", "metadata": {"name": "db"}, "data": {"valkey.conf": texts["node-1"]}}
+        (folder / "db.yaml").write_text(f"{json.dumps({'apiVersion': 'v1'} | config)}\n---{STATEFUL_SET}")
+        return ["db.yaml"]
+    if form == "plain":
+        return [f"{name}.conf" for name in files]
+
+    lines = ["networks: {db: {ipam: {config: [{subnet: 10.0.0.0/24}]}}}", "services:"]
+    for name, text in texts.items():
+        (folder / "mounts" / name).mkdir(parents=True)
+        (folder / "mounts" / name / "own.conf").write_text(text)
+        kind, host = name.split("-")
+        is_sentinel = kind == "sentinel"
+        own_address = f"networks: {{db: {{ipv4_address: 10.0.0.{host}}}}}"
+        lines += [
+            f"  {name}:",
+            "    image: valkey/valkey:9.1",
+            f"    command: valkey-server /data/own.conf{' --sentinel' if is_sentinel else ''}",
+            f"    volumes: ['./mounts/{name}:/data']",
+            f"    network_mode: service:server-{host}" if is_sentinel else f"    {own_address}",
+        ]
+    (folder / "compose.yml").write_text("\n".join([*lines, ""]))
+    return ["compose.yml"]
+
+
 def other_values(word: str) -> list[str]:
     """Returns the values that someone could write in place of this one."""
     if word in ("yes", "no"):
@@ -85,12 +141,20 @@ def other_values(word: str) -> list[str]:
     return known.get(word, [word + "2"])
 
 
-def changed_files(number: int) -> tuple[Files, str]:
-    """Returns the files of one case, and their change. The first cases have none."""
-    kinds = [sentinel_files(False, False), sentinel_files(True, False), sentinel_files(False, True), cluster_files()]
-    files = kinds[number % len(kinds)]
+def changed_files(number: int) -> tuple[Files, Format, str]:
+    """Returns the files of one case, their format and their change. The first cases have none."""
+    kinds: list[tuple[Files, Format]] = [
+        (sentinel_files(False, False), "plain"),
+        (sentinel_files(True, False), "plain"),
+        (sentinel_files(False, True), "plain"),
+        (cluster_files(), "plain"),
+        (sentinel_files(True, False), "compose"),
+        (cluster_files(), "compose"),
+        (pod_files(), "kubernetes"),
+    ]
+    files, form = kinds[number % len(kinds)]
     if number < len(kinds):
-        return files, "no change"
+        return files, form, f"no change ({form})"
 
     choices = random.Random(number)
     name = choices.choice(sorted(files))
@@ -100,11 +164,11 @@ def changed_files(number: int) -> tuple[Files, str]:
     words[place] = choices.choice([value for value in other_values(words[place]) if value != words[place]])
 
     # A mistake in a template is in every file that has the line.
-    names = sorted(files) if choices.random() < 0.4 else [name]
+    names = sorted(files) if choices.random() < 0.4 or form == "kubernetes" else [name]
     names = [other for other in names if line in files[other]]
     for other in names:
         files[other][files[other].index(line)] = " ".join(words)
-    return files, f"{', '.join(names)}: `{line}` became `{' '.join(words)}`"
+    return files, form, f"{', '.join(names)} ({form}): `{line}` became `{' '.join(words)}`"
 
 
 @dataclass
@@ -117,13 +181,12 @@ class Result:
 
 
 def run_case(number: int, rebound: Path, server: Path) -> Result:
-    files, change = changed_files(number)
+    files, form, change = changed_files(number)
     with tempfile.TemporaryDirectory() as folder:
-        for name, lines in files.items():
-            Path(folder, f"{name}.conf").write_text("\n".join([*lines, ""]))
+        inputs = write_inputs(files, form, Path(folder))
 
         def drill(path: Path) -> subprocess.CompletedProcess[str]:
-            command = [str(rebound), *DRILL.split(), *(f"{name}.conf" for name in files)]
+            command = [str(rebound), *DRILL.split(), *inputs]
             environment = os.environ | {"PATH": str(path)}
             return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
 
@@ -133,7 +196,7 @@ def run_case(number: int, rebound: Path, server: Path) -> Result:
         plain = subprocess.run([*command, str(server), folder], stdout=subprocess.PIPE, text=True, check=True)
 
     start = json.loads(with_server.stdout or "{}").get("start", {})
-    is_foreign = "`bind " in change and FOREIGN_ADDRESS in change
+    is_foreign = form == "plain" and "`bind " in change and FOREIGN_ADDRESS in change
     result = Result(is_foreign, plain.stdout.strip(), with_server.returncode, without_server.returncode, start)
     print(
         f"case {number}: {change}\n  plain servers: {result.plain_failure or 'work'}\n"
@@ -165,17 +228,21 @@ def main() -> None:
     working = [result for result in results if not result.plain_failure]
     false_passes = sum(result.code == 0 for result in broken)
     undecidable = sum(result.code == 0 and result.binds_foreign_address for result in broken)
-    false_alarms = sum("evidence" in result.start for result in working)
+    unstarted_passes = sum(result.code_without_server == 0 and not result.binds_foreign_address for result in broken)
+    false_alarms = sum(result.code != 0 for result in working)
     print(
-        f"Of {len(broken)} deployments that fail on plain servers, {false_passes} exit with 0, and "
-        f"{sum(result.code_without_server == 0 for result in broken)} do without a server.\n"
-        f"{undecidable} of the former bind an address that their host lacks, which no file shows.\n"
-        f"Of {len(working)} that work, {sum(result.code != 0 for result in working)} do not exit with 0, "
-        f"and the start of the files fails {false_alarms}."
+        f"Of {len(broken)} deployments that fail on plain servers, {false_passes} exit with 0. Of those, "
+        f"{undecidable} bind an address that their host lacks, which no file shows.\n"
+        f"Apart from that kind, {unstarted_passes} exit with 0 without a server.\n"
+        f"Of {len(working)} that work, {false_alarms} do not exit with 0."
     )
 
     has_both = has_decided_each(["passed", "failed"], (result.start.get("result", "") for result in results))
-    is_right = false_passes == undecidable and false_alarms <= MAX_FALSE_ALARMS * len(working)
+    is_right = (
+        false_passes == undecidable
+        and unstarted_passes <= MAX_FALSE_PASSES_WITHOUT_SERVER * len(results)
+        and false_alarms <= MAX_FALSE_ALARMS * len(working)
+    )
     sys.exit(0 if has_both and is_right else 1)
 
 

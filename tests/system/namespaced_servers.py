@@ -188,7 +188,13 @@ class ClusterDeployment:
                 require(ask((host, int(port)), "CLUSTER MYID") == [node], "an address leads to another node")
 
     def fail_back(self) -> None:
-        ask(self.servers[0].address, "CLUSTER FAILOVER")
+        def take_over() -> None:
+            if self.servers[0].role() != "master":
+                ask(self.servers[0].address, "CLUSTER FAILOVER")
+                time.sleep(6)
+            require(self.servers[0].role() == "master", "the first primary is a replica")
+
+        wait_for("failback", take_over)
 
 
 def try_deployment(binary: str, folder: Path) -> None:
