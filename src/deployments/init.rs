@@ -12,9 +12,10 @@ use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::settings::RehearsalSettings;
 use rebound_import::options::ImportOptions;
+use rebound_import::scripts::StartedContainers;
 use rebound_trial::catalogue::{FailoverKind, FailoverSelection};
 
-use super::drill::{DeploymentArguments, InitReport, drill_parser, read_deployment};
+use super::drill::{DeploymentArguments, InitReport, drill_parser, read_deployment, read_texts};
 
 /// Arguments of `rebound init`.
 #[derive(Args)]
@@ -84,9 +85,15 @@ impl Arguments {
         let stem = scenario_file.and_then(Path::file_stem);
         let options = ImportOptions {
             name: stem.map(|stem| stem.to_string_lossy().into_owned()),
-            ..self.deployment.import_options()?
+            ..self.deployment.import_options(selection.as_slice())?
         };
-        let (deployment, notes) = read_deployment(&self.deployment, &options)?;
+        let texts = read_texts(&self.deployment)?;
+        let (deployment, notes) = read_deployment(
+            texts,
+            &StartedContainers::default(),
+            &self.deployment,
+            &options,
+        )?;
         let rehearsal = Rehearsal {
             deployment: &deployment,
             options: &options,

@@ -37,7 +37,7 @@ impl InitReport {
         }
 
         for defect in self.all_defects() {
-            if gate::objection_to(defect).is_some() {
+            if gate::objection_to(defect).is_some_and(|objection| self.fails(objection)) {
                 let text = defect.text.clone();
                 ci_report.cases.push(failed(text, defect.status));
             }

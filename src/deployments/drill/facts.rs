@@ -58,6 +58,9 @@ pub(super) fn legend(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) -> 
     if prepared.plan.sentinel.is_some() {
         inputs.extend(deployment.missing_source("down-after-milliseconds"));
     }
+    if deployment.hides_acl_rules() {
+        inputs.push("ACL LIST");
+    }
     let ranges = &prepared.notes.ranges;
     for (subject, option) in [
         (AssumedSubject::Replicas, "--replicas"),

@@ -1,4 +1,4 @@
-//! The exit code of the drills, and the sentences that say what does and does not decide it.
+//! The exit code of the drills, and the sentences that say what decides it.
 
 use itertools::{Itertools, chain};
 use rebound_batch::baseline::FindingBaselineStatus::{New, Ongoing, Regressed};
@@ -25,11 +25,6 @@ pub(super) fn has_regressed(row: &DrillOutcome) -> bool {
 pub(super) fn row_verdict(row: &DrillOutcome) -> Option<Verdict> {
     row.result()?;
     Some(verdict(objections_to(row, |_| true), Tolerance::Known))
-}
-
-/// Returns whether a row keeps the exit code from being 0, even if its failures are known.
-fn is_undecided(row: &DrillOutcome) -> bool {
-    objections_to(row, |_| true).any(|objection| objection == Objection::Doubt)
 }
 
 /// Returns the doubts about a row, and the objections to each of its harms that `is_relevant`.
@@ -85,6 +80,8 @@ pub(super) fn objection_to(defect: &ReportedDefect) -> Option<Objection> {
         None
     } else if defect.loses_old_data {
         Some(Objection::OldDataLoss)
+    } else if defect.prevents_failover {
+        Some(Objection::of_failure(defect.status == Some(Ongoing)))
     } else {
         (defect.status == Some(Regressed)).then_some(Objection::NewFailure)
     }
@@ -111,7 +108,7 @@ impl InitReport {
         starts.any(|start| start.result == FileStartResult::Inconclusive)
     }
 
-    fn fails(&self, objection: Objection) -> bool {
+    pub(super) fn fails(&self, objection: Objection) -> bool {
         objection.fails(self.since.tolerance())
     }
 
@@ -159,19 +156,25 @@ impl InitReport {
         }
     }
 
-    /// Returns whether `--accept` names a defect, or its loss of old data in each drill that shows it.
+    /// Returns whether `--accept` names a defect, or its harm in each drill that shows it.
     fn accepts(&self, defect: DefectKind) -> bool {
-        let accepts_loss = |row: &DrillOutcome| {
-            row.reasons(TrialResult::Accepted)
-                .contains(&ReasonKind::OldDataLost)
+        let is_accepted_in_rows = |risk: &DrillRisk| {
+            let accepts_harm = |row: &DrillOutcome| {
+                if risk.kind == RiskKind::OldDataLost {
+                    row.reasons(TrialResult::Accepted)
+                        .contains(&ReasonKind::OldDataLost)
+                } else {
+                    row.result() == Some(TrialResult::Accepted)
+                }
+            };
+            self.rows_of(risk).next().is_some() && self.rows_of(risk).all(accepts_harm)
         };
         let mut risks = self
             .risks
             .iter()
             .filter(|risk| risk.defect == Some(defect))
             .peekable();
-        let is_accepted_in_drills = risks.peek().is_some()
-            && risks.all(|risk| !risk.drills.is_empty() && self.rows_of(risk).all(accepts_loss));
+        let is_accepted_in_drills = risks.peek().is_some() && risks.all(is_accepted_in_rows);
 
         is_accepted_in_drills || self.accepted.contains(&Acceptance::Defect(defect))
     }
@@ -279,22 +282,16 @@ impl InitReport {
             || (risk.fails_by_itself() && self.standing_failure().is_some())
     }
 
-    /// Names the risks that leave the exit code as it would be without them.
-    pub(super) fn passing_risks_note(&self) -> Option<String> {
-        // A mistake that keeps a drill from running, even in one position, can cause exit code 3.
-        let has_open_drill =
-            self.drills.iter().any(DrillOutcome::is_open) || self.has_doubtful_start();
-        let passes = |risk: &DrillRisk| {
-            let may_block = self.rows_of(risk).next().is_none() && has_open_drill;
-            !may_block && !self.is_failure(risk) && !self.rows_of(risk).any(is_undecided)
-        };
-        let numbers = (1..).zip(&self.risks).filter(|(_, risk)| passes(risk));
-        let numbers: Vec<usize> = numbers.map(|(number, _)| number).collect();
+    /// Names the risks that make the exit code 1.
+    pub(super) fn failing_risks_note(&self) -> Option<String> {
+        let numbered = (1..).zip(&self.risks);
+        let failing = numbered.filter(|(_, risk)| self.is_failure(risk));
+        let numbers: Vec<usize> = failing.map(|(number, _)| number).collect();
 
         Some(match numbers.split_last()? {
-            (only, []) => format!("Risk {only} does not change the exit code."),
+            (only, []) => format!("Risk {only} fails the command."),
             (last, others) => format!(
-                "Risks {} and {last} do not change the exit code.",
+                "Risks {} and {last} fail the command.",
                 others.iter().join(", ")
             ),
         })

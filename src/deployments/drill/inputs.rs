@@ -14,6 +14,7 @@ use rebound_import::files::InitInputs;
 use rebound_import::notes::ImportNotes;
 use rebound_import::options::ImportOptions;
 use rebound_import::report::InitInputFormat;
+use rebound_import::scripts::StartedContainers;
 use rebound_import::source::{self, InputText};
 
 use super::DeploymentArguments;
@@ -88,11 +89,15 @@ fn read_input(path: &Path) -> Result<InputText, String> {
     InputText::decode(path, bytes)
 }
 
-/// Reads the files and the servers' replies into one deployment. It fails with all errors at once.
-pub fn read_deployment(
-    arguments: &DeploymentArguments,
-    options: &ImportOptions,
-) -> Result<(ImportedDeployment, ImportNotes), Failure> {
+/// The texts of the files and of the servers' replies, with the errors in reading them.
+#[derive(Clone)]
+pub struct DeploymentTexts {
+    texts: Vec<InputText>,
+    notes: ImportNotes,
+}
+
+/// Reads the files, and asks the servers.
+pub fn read_texts(arguments: &DeploymentArguments) -> Result<DeploymentTexts, Failure> {
     check_paths(arguments)?;
     let mut notes = ImportNotes::ignoring(arguments.ignore.clone());
     let mut texts: Vec<_> = arguments
@@ -107,8 +112,18 @@ pub fn read_deployment(
         );
         texts.push(replies);
     }
+    Ok(DeploymentTexts { texts, notes })
+}
 
-    let inputs = InitInputs::parse(texts, &mut notes);
+/// Joins the texts and the `started` containers into one deployment. It fails with all errors at once.
+pub fn read_deployment(
+    DeploymentTexts { texts, mut notes }: DeploymentTexts,
+    started: &StartedContainers,
+    arguments: &DeploymentArguments,
+    options: &ImportOptions,
+) -> Result<(ImportedDeployment, ImportNotes), Failure> {
+    let mut inputs = InitInputs::parse(texts, &mut notes);
+    started.apply(&mut inputs);
     let deployment = ImportedDeployment::collect(inputs, options, &mut notes);
     notes.remove_repetitions();
 

@@ -17,10 +17,14 @@ use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::risk::DrillRisk;
 use rebound_drill::settings::RehearsalSettings;
-use rebound_drill::{batch, control, risk};
+use rebound_drill::{batch, control, risk, started_scripts};
+use rebound_import::deployment::ImportedDeployment;
+use rebound_import::notes::ImportNotes;
 use rebound_import::options::ImportOptions;
+use rebound_import::scripts::StartedContainers;
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::Plan;
+use rebound_trial::catalogue::FailoverSelection;
 
 use super::{Arguments, InitReport, changes, inputs, text};
 use crate::progress;
@@ -56,7 +60,7 @@ impl Arguments {
     fn import_options(&self) -> Result<ImportOptions, Failure> {
         let counts_writes = self.max_lost_writes > Some(0);
 
-        let mut options = self.deployment.import_options()?;
+        let mut options = self.deployment.import_options(self.selection())?;
         options.has_light_load = !counts_writes;
         options.has_scripts |= self.servers.scripts.folder.is_some();
         Ok(options)
@@ -71,10 +75,39 @@ impl Arguments {
         })
     }
 
+    /// Reads the deployment. With `--scripts`, the settings of the running processes replace any guess.
+    fn read_deployment(
+        &self,
+        options: &ImportOptions,
+        settings: RehearsalSettings,
+        out: &mut Output,
+    ) -> Result<(ImportedDeployment, ImportNotes), Failure> {
+        let texts = inputs::read_texts(&self.deployment)?;
+        let read = |started: &StartedContainers| {
+            inputs::read_deployment(texts.clone(), started, &self.deployment, options)
+        };
+
+        let (deployment, notes) = read(&StartedContainers::default())?;
+        if self.servers.scripts.folder.is_none() || !notes.has_guessed_settings {
+            return Ok((deployment, notes));
+        }
+
+        let guessed = Rehearsal {
+            deployment: &deployment,
+            options,
+            notes: &notes,
+            settings,
+            installed: OnceLock::new(),
+        };
+        read(&out.with_spinner("starting the scripts", || {
+            started_scripts::find_settings(&guessed)
+        })?)
+    }
+
     fn build(&self, out: &mut Output) -> Result<(InitReport, DrillEnding), Failure> {
         let options = self.import_options()?;
         let settings = self.settings()?;
-        let (deployment, notes) = inputs::read_deployment(&self.deployment, &options)?;
+        let (deployment, notes) = self.read_deployment(&options, settings, out)?;
         let rehearsal = Rehearsal {
             deployment: &deployment,
             options: &options,
@@ -91,12 +124,20 @@ impl Arguments {
                 .notes
                 .unknowns
                 .retain(|unknown| unknown.script.is_none());
+            out.with_spinner("starting the scripts", || {
+                started_scripts::require_service(&rehearsal)
+            })?;
         }
 
         let earlier = load_baselines(&self.since, &prepared.plan)?;
 
         let mut report = InitReport::new(&rehearsal, &prepared);
         report.model = Some(MODEL);
+        for part in self.selection() {
+            if let FailoverSelection::One(drill) = part {
+                report.named_drills.push(*drill);
+            }
+        }
         report.export_scripts(&prepared, &self.deployment)?;
 
         let mut ended = Ok(());
@@ -162,7 +203,7 @@ impl Arguments {
             &prepared.plan,
         );
         if let Some(start) = &report.start {
-            report.risks.splice(..0, DrillRisk::of_start(start));
+            DrillRisk::add_start(&mut report.risks, start);
             start.doubt_passes(&mut drills);
         }
         report.drills = drills;

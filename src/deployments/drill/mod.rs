@@ -22,7 +22,7 @@ mod text;
 use std::path::PathBuf;
 
 use clap::{Args, value_parser};
-pub use inputs::read_deployment;
+pub use inputs::{read_deployment, read_texts};
 use options::selection_parser;
 pub use options::{DeploymentArguments, drill_parser};
 use rebound_cli::arguments::RealServerArguments;

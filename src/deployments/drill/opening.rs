@@ -12,13 +12,25 @@ const EARLY_RISKS: usize = 1;
 
 impl InitReport {
     pub(super) fn headline(&self) -> String {
+        let counts = self.describe_counts();
+        match self.failing_risks_note() {
+            Some(failures) => format!("{counts} {failures}"),
+            None => counts,
+        }
+    }
+
+    fn describe_counts(&self) -> String {
         let plan = &self.plan;
         let servers = count(plan.nodes.len() as u64, "server");
         let deployment = if let Some(platform) = &self.platform {
             format!("{}: {servers}", PlatformProfile::of(platform.name).title)
         } else if plan.sentinel.is_some() {
             let sentinels = count(plan.sentinels().count() as u64, "Sentinel");
-            format!("{}: {servers} and {sentinels}", plan.sentinel_service())
+            if self.notes.has_guessed_settings {
+                format!("{servers} and {sentinels}")
+            } else {
+                format!("{}: {servers} and {sentinels}", plan.sentinel_service())
+            }
         } else if plan.cluster.is_some() {
             format!("A cluster of {servers}")
         } else {
@@ -71,8 +83,6 @@ impl InitReport {
                 count(unrun, "more drill")
             ));
         }
-
-        lines.extend(self.passing_risks_note());
 
         let unknowns = self.unknowns().len() as u64;
         if unknowns > 0 {

@@ -204,8 +204,16 @@ impl DeploymentArguments {
     }
 
     /// Returns the arguments that shape the scenario.
-    pub fn import_options(&self) -> Result<ImportOptions, Failure> {
+    pub fn import_options(
+        &self,
+        selection: &[FailoverSelection],
+    ) -> Result<ImportOptions, Failure> {
         Ok(ImportOptions {
+            // A user who asks for this drill alone wants to know what a restart policy would do.
+            adds_restart_policy: matches!(
+                selection,
+                [FailoverSelection::One(FailoverKind::QuickRestart)]
+            ),
             client: self.client.clone(),
             clients: self.clients,
             from: self.from.clone(),

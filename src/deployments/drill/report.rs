@@ -110,6 +110,9 @@ pub struct InitReport {
     pub(super) guesses_library: bool,
     #[serde(skip)]
     pub(super) settings: RehearsalSettings,
+    /// The drills that `--drill` names one by one.
+    #[serde(skip)]
+    pub(super) named_drills: Vec<FailoverKind>,
     /// The values of `--accept`.
     #[serde(skip)]
     pub(super) accepted: Vec<Acceptance>,
@@ -168,6 +171,7 @@ impl InitReport {
             legend: facts::legend(rehearsal, prepared),
             guesses_library: prepared.guesses_library,
             settings: rehearsal.settings,
+            named_drills: Vec::new(),
             accepted: Vec::new(),
             since: BaselineArguments::default(),
             worked_without_fault: false,

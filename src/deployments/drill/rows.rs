@@ -10,6 +10,7 @@ use rebound_cli::render::text::row::{
 };
 use rebound_cli::render::text::summary::outages;
 use rebound_cli::render::text::trial::TrialTable;
+use rebound_drill::cause::RiskCause;
 use rebound_drill::evidence::{DrillEvidence, DrillReason};
 use rebound_drill::fixes::DrillAdvice;
 use rebound_drill::outcome::{DrillFigures, DrillOutcome};
@@ -59,7 +60,7 @@ impl InitReport {
         }
         add_remedies(&mut explanations, drill, &self.advice);
 
-        let cells = match drill.figures.as_ref().zip(drill.worst_harm()) {
+        let mut cells = match drill.figures.as_ref().zip(drill.worst_harm()) {
             Some((figures, shown)) => {
                 let [_, reads] = shown.outages();
                 vec![
@@ -70,6 +71,19 @@ impl InitReport {
             }
             None => vec!["-".to_owned(); 3],
         };
+        if self.notes.has_guessed_settings && drill.figures.is_some() {
+            let causes = &drill.causes;
+            for (cell, cause) in
+                cells
+                    .iter_mut()
+                    .zip([&causes.outage, &causes.outage, &causes.loss])
+            {
+                if !cause.iter().any(RiskCause::needs_no_setting) {
+                    *cell = "unknown".to_owned();
+                }
+            }
+        }
+
         let (result, tone) = self.result_cell(drill);
         let figures = drill.worst_harm();
 
@@ -124,6 +138,8 @@ impl InitReport {
                 "{noun} {}",
                 risks.iter().map(|(number, _)| number).join(", ")
             ));
+        } else if drill.unavoidable.loss || drill.unavoidable.outage {
+            parts.push("unavoidable".to_owned());
         }
         if drill.result() == Some(TrialResult::Accepted) {
             parts.push("accepted".to_owned());
@@ -136,6 +152,8 @@ impl InitReport {
         }
         if let Some(case) = &drill.worse_case {
             parts.push(format!("{} ({})", case.condition, case.options));
+        } else if let Some(dependence) = &drill.library_dependence {
+            parts.push(format!("worse with {} (--client)", dependence.library));
         } else if drill.is_open() && !figures.is_firm_as_simulated && !drill.causes.lacks_failover {
             parts.push("inconclusive".to_owned());
         }
@@ -196,13 +214,16 @@ pub(super) fn outage_cell(outage: OutageLength) -> String {
 fn add_remedies(explanations: &mut [RowExplanation], drill: &DrillOutcome, advice: &[DrillAdvice]) {
     let runs = || drill.evidence.iter();
     for advice in advice.iter().filter(|advice| advice.drill == drill.drill) {
+        let Some(remedy) = advice.describe() else {
+            continue;
+        };
         let index = if advice.is_for_loss() {
             runs().position(DrillEvidence::shows_loss)
         } else {
             runs().position_max_by_key(|run| run.outage.as_ref().map(ExplainedOutage::length_ns))
         };
         if let Some(explanation) = explanations.get_mut(index.unwrap_or(0)) {
-            explanation.remedies.push(advice.describe());
+            explanation.remedies.push(remedy.clone());
         }
 
         // A prolonged run has a longer fault, and only shows more of the first run's outage.
@@ -211,7 +232,7 @@ fn add_remedies(explanations: &mut [RowExplanation], drill: &DrillOutcome, advic
             && let Some(first) = explanations.first_mut()
             && first.remedies.is_empty()
         {
-            first.remedies.push(advice.describe());
+            first.remedies.push(remedy);
         }
     }
 }

@@ -10,7 +10,7 @@ use rebound_cli::render::document::{
     wide_paragraphs,
 };
 use rebound_cli::render::text::format::{count, labelled, wrap};
-use rebound_cli::render::text::row::SharedExplanation;
+use rebound_cli::render::text::row::{SharedExplanation, TrialRow};
 use rebound_cli::render::text::width;
 use rebound_drill::risk::DrillRisk;
 use rebound_import::defect::DefectKind;
@@ -76,7 +76,12 @@ impl InitReport {
                 return String::new();
             }
             // A drill that does not fit has no result, and so no colour.
-            table.rows.retain(|row| row.tone.is_some());
+            let is_named = |row: &TrialRow| {
+                self.named_drills
+                    .iter()
+                    .any(|drill| drill.name() == row.name)
+            };
+            table.rows.retain(|row| row.tone.is_some() || is_named(row));
         }
         format!("\n{}", table.document(out.view()).text(out.view()))
     }

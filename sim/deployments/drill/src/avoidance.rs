@@ -4,7 +4,7 @@
 //! replaced accepts writes until it notices that, and its settings can only shorten this time. The
 //! rules here read the runs and the settings, so the exit code does not depend on the search for fixes.
 
-use rebound_advice::table::{MAX_LAG_SECONDS, SAFE_DETECTION};
+use rebound_advice::table::SAFE_DETECTION;
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::FailoverKind;
@@ -37,23 +37,36 @@ pub(crate) fn find(drill: FailoverKind, trials: &[&MeasuredTrial]) -> Unavoidabl
     }
 }
 
-/// Returns the longest time for which a primary accepts writes that it cannot replicate, with the
-/// shortest setting that Rebound recommends. Returns `None` if some primary would never stop.
+/// Returns the longest time for which a primary accepts writes that it cannot replicate, by its
+/// settings. Returns `None` if some primary would never stop.
 fn fenced_loss(plan: &Plan) -> Option<Duration> {
-    if plan.cluster.is_some() {
-        return Some(SAFE_DETECTION + SLACK);
+    let mut longest = Duration::ZERO;
+    for node in &plan.nodes {
+        let config = &node.config;
+        let has_lag_limit =
+            config.min_replicas_to_write > 0 && config.min_replicas_max_lag > Duration::ZERO;
+        let by_replicas = has_lag_limit.then_some(config.min_replicas_max_lag);
+        let by_majority = plan.cluster.as_ref().and(plan.detection_time());
+        longest = longest.max(by_replicas.into_iter().chain(by_majority).min()?);
     }
+    Some(longest)
+}
 
-    let requires_replicas = plan.nodes.iter().all(|node| {
-        node.config.min_replicas_to_write > 0 && node.config.min_replicas_max_lag > Duration::ZERO
-    });
-    requires_replicas.then(|| Duration::secs(MAX_LAG_SECONDS) + SLACK)
+/// The settings decide this, and not the measured loss, which varies with the seed.
+fn is_promptly_fenced(plan: &Plan) -> bool {
+    fenced_loss(plan).is_some_and(|time| time <= SAFE_DETECTION)
 }
 
 fn is_loss_bounded(drill: FailoverKind, trial: &MeasuredTrial) -> bool {
     let bound = match of_loss(drill, trial) {
         Some(RiskCause::Unreplicated) => Some(SLACK),
-        Some(RiskCause::TwoPrimaries) => fenced_loss(&trial.runs[0].plan),
+        Some(RiskCause::TwoPrimaries) if is_promptly_fenced(&trial.runs[0].plan) => {
+            Some(SAFE_DETECTION + SLACK)
+        }
+        // A hand-over takes moments, however late the old primary would notice a partition.
+        Some(RiskCause::TwoPrimaries) if drill.properties().is_hand_over => {
+            fenced_loss(&trial.runs[0].plan).and(Some(SAFE_DETECTION + SLACK))
+        }
         Some(_) | None => None,
     };
 

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use crate::cause::RiskCause;
 use crate::outcome::DrillOutcome;
 use crate::rehearsal::Rehearsal;
-use crate::risk::loses_old_data;
+use crate::risk::{loses_old_data, prevents_failover};
 use crate::settings::FIRST_SEED;
 
 /// The parts of a report of `drill` with which a later one is compared.
@@ -73,7 +73,11 @@ pub struct ReportedDefect {
     /// True if it can lose old data. It then fails the command unless it `is_accepted`.
     #[serde(default)]
     pub loses_old_data: bool,
-    /// True if `--accept` names it, or names the loss of old data in each drill that shows it.
+    /// True if no failover can work with it. It then fails the command unless it `is_accepted`, or
+    /// the baseline has it.
+    #[serde(default)]
+    pub prevents_failover: bool,
+    /// True if `--accept` names it, or names its harm in each drill that shows it.
     #[serde(default)]
     pub is_accepted: bool,
     /// `ongoing` or `regressed`, compared with the latest result of `--since`.
@@ -142,6 +146,7 @@ pub fn label_defects(
             kind: defect.kind,
             text: defect.text.clone(),
             loses_old_data: loses_old_data(defect, plan),
+            prevents_failover: prevents_failover(defect, plan),
             is_accepted: false,
             status: None,
         });

@@ -12,6 +12,7 @@ use rebound_trial::judge::{JUDGE_VERSION, TrialResult};
 use rebound_trial::measure::Trial;
 use serde::{Deserialize, Serialize};
 
+use crate::cause::{RestartSource, RiskCause};
 use crate::outcome::DrillOutcome;
 use crate::preparation::PreparedDrill;
 use crate::rehearsal::Rehearsal;
@@ -118,6 +119,37 @@ fn run_drill(
     Ok(row)
 }
 
+/// Returns a row only for a harm that the hosts or the volumes decide.
+fn run_despite_guesses(
+    drill: FailoverKind,
+    positions: &[(usize, Trial)],
+    installed: Option<&Behaviour>,
+    rehearsal: &Rehearsal<'_>,
+) -> Result<DrillOutcome, Error> {
+    let loses_volume = positions
+        .iter()
+        .any(|(_, trial)| RestartSource::of(&trial.plan, 0) == RestartSource::NoVolume);
+    if loses_volume || drill.stops().is_host_loss() {
+        let run =
+            |trials: &[(usize, Trial)]| measure(drill, trials, installed, &rehearsal.settings);
+        let row = match estimate::loss_without_volume(positions, run)? {
+            Some(row) => row,
+            None => run(positions)?,
+        };
+        let mut causes = row.causes.loss.iter().chain(&row.causes.outage);
+        if causes.any(RiskCause::needs_no_setting) {
+            return Ok(row);
+        }
+    }
+
+    let why = "Its figures would rest on guessed settings.";
+    Ok(DrillOutcome::not_run(
+        drill,
+        Some(TrialResult::Inconclusive),
+        why,
+    ))
+}
+
 fn empty_batch(
     rehearsal: &Rehearsal<'_>,
     drills: &[PreparedDrill],
@@ -202,6 +234,9 @@ pub fn run(
             {
                 skip(drill, None, "needs --server once for each version")
             }
+            Ok(_) if rehearsal.notes.has_guessed_settings => DrillRow {
+                outcome: run_despite_guesses(drill, &positions[index], installed, rehearsal)?,
+            },
             Ok(_) => DrillRow {
                 outcome: run_drill(drill, &positions[index], installed, rehearsal)?,
             },

@@ -105,6 +105,18 @@ impl RiskCause {
         }
     }
 
+    /// Returns whether it follows from the hosts and the volumes, whatever the settings are.
+    pub fn needs_no_setting(&self) -> bool {
+        matches!(
+            self,
+            Self::SharedHost
+                | Self::Restart {
+                    source: RestartSource::NoVolume,
+                    ..
+                }
+        )
+    }
+
     /// Returns whether the deployment cannot fail over in any drill.
     pub(crate) fn rules_out_failover(&self) -> bool {
         matches!(

@@ -48,8 +48,9 @@ pub fn find_standing_harm(
     rehearsal: &Rehearsal<'_>,
     drills: &[PreparedDrill],
 ) -> Result<Option<StandingHarm>, Error> {
-    // The start scripts of a deployment can take longer than this run lasts.
-    if rehearsal.options.has_scripts || rehearsal.notes.is_on_other_service {
+    // `started_scripts` has made this run with a deployment's scripts.
+    let notes = rehearsal.notes;
+    if rehearsal.options.has_scripts || notes.is_on_other_service || notes.has_guessed_settings {
         return Ok(None);
     }
     let mut fitting = drills.iter().flat_map(|(_, prepared)| prepared);
@@ -64,7 +65,7 @@ pub fn find_standing_harm(
 }
 
 /// Returns the part of `drill` that precedes its fault, in a form that can run.
-fn without_fault(drill: &Trial) -> Option<Trial> {
+pub(crate) fn without_fault(drill: &Trial) -> Option<Trial> {
     let mut scenario = ScenarioDraft::of(&drill.plan);
     let mut setup = steps::read(&drill.plan);
     setup.retain(StepSpec::sets_running_values);

@@ -32,5 +32,6 @@ pub mod risk;
 pub mod sample;
 pub mod sensitivity;
 pub mod settings;
+pub mod started_scripts;
 mod turns;
 mod worse_case;

@@ -91,7 +91,7 @@ pub struct DrillOutcome {
     /// The runs that decide the row, the most important first.
     #[serde(default)]
     pub evidence: Vec<DrillEvidence>,
-    /// Present if the drill meets its limits, but exceeds one with a common library.
+    /// Present if the drill passes, but fails with a common library.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub library_dependence: Option<LibraryDependence>,
     /// Present if it does clearly more harm at an end of a fact that is only assumed.
@@ -484,12 +484,16 @@ impl DrillOutcome {
         }
     }
 
-    /// Takes away the firm answer of a row that fails with another library.
-    pub(crate) fn depend_on_library(&mut self, dependence: LibraryDependence) {
+    /// Notes that the row fails with another library. If that `is_decisive`, it has no firm answer.
+    pub(crate) fn depend_on_library(&mut self, dependence: LibraryDependence, is_decisive: bool) {
         let LibraryDependence { library, summary } = &dependence;
         self.notes.push(format!(
             "If your library is {library}, the row is \"{summary}\"."
         ));
+        self.library_dependence = Some(dependence);
+        if !is_decisive {
+            return;
+        }
 
         if let Some(judgement) = &mut self.judgement {
             judgement.depend_on_library();
@@ -501,7 +505,6 @@ impl DrillOutcome {
             figures.is_conclusive = false;
             figures.is_firm_as_simulated = false;
         }
-        self.library_dependence = Some(dependence);
     }
 
     pub fn harm(&self) -> Option<&FailoverFigures> {

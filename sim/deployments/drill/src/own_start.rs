@@ -1,7 +1,7 @@
 //! Starts the user's files on a real server, which shows the mistakes that no scenario can have.
 
 use itertools::Itertools;
-use rebound_import::own_start::{FORWARDING, StartableDeployment, describe};
+use rebound_import::own_start::{StartableDeployment, describe};
 use rebound_import::variation::AssumedSubject;
 use rebound_sim::real::own_start::{OwnStartResult, StartStage};
 use rebound_sim::real::{ServerBuild, launcher_for};
@@ -37,7 +37,7 @@ pub enum FileStartResult {
     Passed,
     /// It did not.
     Failed,
-    /// It did not, but that may follow from a fact that the inputs leave open.
+    /// It did not, but that may follow from a fact that the inputs leave open, or the simulation failed.
     Inconclusive,
     /// There is no fitting server, or the files are not enough.
     NotStarted,
@@ -47,7 +47,7 @@ impl FileStart {
     /// Starts the deployment, if it can. Returns `None` if that could show nothing new.
     pub fn run(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) -> Option<FileStart> {
         let notes = &prepared.notes;
-        if rehearsal.options.has_scripts || !notes.problems.is_empty() {
+        if rehearsal.options.has_scripts {
             return None;
         }
 
@@ -78,8 +78,10 @@ impl FileStart {
             }
         };
 
-        let launcher = launcher_for(server).ok()??;
-        Some(match launcher.start_own(&deployment.start) {
+        let result = launcher_for(server)
+            .transpose()?
+            .and_then(|launcher| launcher.start_own(&deployment.start));
+        Some(match result {
             Ok(OwnStartResult::Passed(last)) => Self::passed(last, server, deployment),
             Ok(OwnStartResult::Failed { stage, evidence }) => {
                 if stage == StartStage::Launch && is_version_assumed && !is_chosen {
@@ -88,7 +90,12 @@ impl FileStart {
                 }
                 Self::failed(stage, &evidence, server, deployment)
             }
-            Err(error) => Self::not_started(&error.to_string()),
+            Err(error) => FileStart {
+                result: FileStartResult::Inconclusive,
+                summary: format!("The start of the files has no result, because {error}."),
+                evidence: None,
+                replaced: Vec::new(),
+            },
         })
     }
 
@@ -137,12 +144,6 @@ impl FileStart {
         if let Some(doubt) = &deployment.doubt {
             result = FileStartResult::Inconclusive;
             evidence += &format!(" It may work if {doubt}.");
-        } else if deployment.has_announcements
-            && matches!(stage, StartStage::Health | StartStage::Return)
-        {
-            evidence += &format!(
-                " If your network forwards addresses or ports, pass --ignore {FORWARDING}."
-            );
         }
 
         FileStart {
@@ -153,13 +154,13 @@ impl FileStart {
         }
     }
 
-    /// Takes the firm answer from each row that is `ok`, if the deployment has not worked.
+    /// Takes the firm answer from each row that passes, if the deployment has not worked.
     pub fn doubt_passes(&self, rows: &mut [DrillOutcome]) {
         if self.evidence.is_none() {
             return;
         }
         for row in rows {
-            if row.result() == Some(TrialResult::Ok) {
+            if matches!(row.result(), Some(TrialResult::Ok | TrialResult::Harm)) {
                 row.doubt("The drill begins with a working deployment, unlike the files.");
             }
         }

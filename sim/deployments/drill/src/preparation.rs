@@ -107,7 +107,7 @@ fn required_drills(
     rehearsal: &Rehearsal<'_>,
     selection: &[FailoverSelection],
 ) -> Vec<FailoverKind> {
-    use FailoverKind::{Crash, PlannedFailover, RollingUpgrade};
+    use FailoverKind::{Crash, PlannedFailover, QuickRestart, RollingUpgrade};
 
     let mut drills = selection
         .iter()
@@ -118,6 +118,12 @@ fn required_drills(
         .collect_vec();
     if rehearsal.options.to.is_some() {
         drills.push(RollingUpgrade);
+    }
+
+    // Without a restart policy there is no quick restart, which the table says beside the other drills.
+    let has_others = drills.iter().any(|drill| *drill != QuickRestart);
+    if has_others && drills.contains(&QuickRestart) && rehearsal.build(QuickRestart, &[]).is_err() {
+        drills.retain(|drill| *drill != QuickRestart);
     }
 
     // A single server has no planned failover.

@@ -2,8 +2,8 @@
 
 use rebound_batch::Error;
 use rebound_sim::valkey::Behaviour;
-use rebound_trial::catalogue::FailoverKind;
-use rebound_trial::judge::TrialPolicy;
+use rebound_trial::catalogue::{FailoverKind, StoppedProcesses};
+use rebound_trial::judge::{TrialPolicy, TrialResult};
 use rebound_trial::limits::HarmLimits;
 
 /// The seed of a drill's first run, which is also the default of `rebound run`.
@@ -53,6 +53,15 @@ impl RehearsalSettings {
         {
             limit.0 = limit.0.saturating_add(drill.properties().imposed_outage.0);
         }
-        TrialPolicy::drill(limits)
+
+        let mut policy = TrialPolicy::drill(limits);
+        // That takes several failures at once, and no setting should be tuned to it.
+        if drill.stops() == StoppedProcesses::MostVoters {
+            policy.no_recovery = TrialResult::Harm;
+            policy.recent_loss = TrialResult::Harm;
+            policy.server_bounce = TrialResult::Harm;
+            policy.unknown_figure = TrialResult::Harm;
+        }
+        policy
     }
 }

@@ -41,6 +41,8 @@ pub(crate) struct ImportWarning {
     pub defect: Option<DefectKind>,
     /// The names of the processes whose settings show the defect.
     pub subjects: Vec<String>,
+    /// A further process that it concerns, but whose settings need not change.
+    pub counterpart: Option<String>,
     pub setting: Option<&'static str>,
     /// The settings whose difference between servers it makes needless to report.
     pub covered_settings: Vec<&'static str>,
@@ -56,6 +58,7 @@ impl ImportWarning {
             concern: Concern::of_caller(),
             defect: None,
             subjects: Vec::new(),
+            counterpart: None,
             setting: None,
             covered_settings: Vec::new(),
             copy_advice: None,

@@ -11,6 +11,9 @@ use crate::directive::ConfigDirective;
 use crate::process::{ContainerFacts, ProcessConfig};
 use crate::template::{find_placeholder, host_of};
 
+/// The value of `--ignore` for a deployment whose addresses or ports are forwarded.
+pub(crate) const FORWARDING: &str = "nat";
+
 /// The last directive of each name. A Sentinel's subcommand is part of the name.
 #[derive(Clone, Default)]
 pub struct NetworkSettings(BTreeMap<String, ConfigDirective>);
@@ -123,6 +126,23 @@ impl NetworkSettings {
     pub(crate) fn only_loopback(&self, name: &str) -> Option<&ConfigDirective> {
         self.get(name)
             .filter(|directive| directive.value().split_whitespace().all(is_loopback))
+    }
+}
+
+/// Returns the host and the port of the primary in a `replicaof` or a `sentinel monitor`.
+pub(crate) fn primary_in(directive: &ConfigDirective) -> Option<(String, String)> {
+    let value = directive.value();
+    let words = value.split(' ').collect_vec();
+    match words[..] {
+        [host, port] if directive.is("replicaof") && !host.eq_ignore_ascii_case("no") => {
+            Some((host.to_owned(), port.to_owned()))
+        }
+        [word, _, host, port, _]
+            if directive.is("sentinel") && word.eq_ignore_ascii_case("monitor") =>
+        {
+            Some((host.to_owned(), port.to_owned()))
+        }
+        _ => None,
     }
 }
 

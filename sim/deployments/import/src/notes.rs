@@ -163,6 +163,8 @@ pub struct ImportNotes {
     pub leading: Vec<String>,
     /// True if the deployment is on a service that no drill imitates.
     pub is_on_other_service: bool,
+    /// True if a script or an image hides the settings of a process.
+    pub has_guessed_settings: bool,
     /// Mistakes that prevent a scenario.
     pub errors: Vec<String>,
     /// Mistakes that make every drill inconclusive.
@@ -465,7 +467,12 @@ impl ImportNotes {
         let later = std::mem::take(&mut self.warnings);
         for warning in warnings {
             let subjects = warning.subjects.iter();
-            let origins = subjects.filter_map(|name| origin_of(name)).collect();
+            let mut origins = subjects.filter_map(|name| origin_of(name)).collect_vec();
+            if let Some(assumed @ FactOrigin::Assumed(_)) =
+                warning.counterpart.as_deref().and_then(&origin_of)
+            {
+                origins.push(assumed);
+            }
             self.add_warning_from(warning, origins);
         }
         self.warnings.extend(later);

@@ -27,6 +27,8 @@ pub struct ImportOptions {
     pub pace: Option<RolloutPace>,
     /// The time that the lookup of a stopped server's name takes. Only a variation sets it.
     pub failed_lookup: Option<Duration>,
+    /// Whether a container without a restart policy gets one.
+    pub adds_restart_policy: bool,
     /// An index below [`ImportedDrill::positions`](crate::drill::ImportedDrill::positions).
     pub position: usize,
     /// Whether the drill is for the deployment's own scripts, which decide the settings.

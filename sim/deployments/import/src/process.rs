@@ -1,5 +1,7 @@
 //! The configuration of one server or Sentinel, whichever format it came from.
 
+use std::collections::BTreeMap;
+
 pub use rebound_formats::script_folder::VolumeLifetime;
 pub use rebound_trial::site::RestartPolicy;
 
@@ -54,7 +56,14 @@ pub struct ContainerFacts {
     pub workload: String,
     /// The product and the image's tag, such as `valkey:8.1`.
     pub version: Option<String>,
+    /// The shortest lifetime of the files with its data and its identity.
     pub storage: VolumeLifetime,
+    /// Whether its `nodes.conf` outlasts the pod, although its data does not.
+    pub keeps_only_identity: bool,
+    /// Whether it is a pod whose data is in a directory of whichever host runs it.
+    pub has_host_volume: bool,
+    /// A file with its state that a script removes or overwrites before a second start.
+    pub erased_file: Option<String>,
     /// Whether that is persistent only for as long as its Compose container exists.
     pub has_unnamed_volume: bool,
     /// Whether it is a pod without any persistent mount, whichever directory its data is in.
@@ -69,6 +78,10 @@ pub struct ContainerFacts {
     pub restart: RestartPolicy,
     /// The placement that the manifest prescribes.
     pub placement: Option<HostPlacement>,
+    /// The labels of its pod.
+    pub labels: BTreeMap<String, String>,
+    /// The pods with which its own must not share a host.
+    pub avoided: Vec<PodSelector>,
     pub readiness: PodReadiness,
     pub update: UpdateStrategy,
     /// Whether it starts only once the pod with the previous ordinal is ready.
@@ -100,6 +113,18 @@ pub struct ContainerFacts {
     pub has_script_doubt: bool,
     /// The unknown to report unless another input supplies the configuration file.
     pub missing_file: Option<InputLine>,
+}
+
+/// The requirements of a Kubernetes label selector, all of which a pod must meet.
+pub type PodSelector = Vec<LabelRequirement>;
+
+/// A condition on one label of a pod.
+#[derive(Clone)]
+pub struct LabelRequirement {
+    pub key: String,
+    /// The values that count. If there are none, any value does.
+    pub values: Vec<String>,
+    pub is_negated: bool,
 }
 
 /// The way in which the pods of a workload are replaced.

@@ -87,6 +87,7 @@ pub fn display_name(path: &Path) -> String {
 }
 
 /// A file of the command line or of a ConfigMap, to which other inputs can refer by name.
+#[derive(Clone)]
 pub struct InputText {
     pub path: PathBuf,
     pub lines: Vec<InputLine>,

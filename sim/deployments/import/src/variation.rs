@@ -103,6 +103,8 @@ pub enum Variation {
     Position(usize),
     #[display("--roles argument")]
     RoleArguments,
+    #[display("`restart: unless-stopped`")]
+    RestartPolicy,
 }
 
 impl Variation {
@@ -128,6 +130,7 @@ impl Variation {
             Variation::Mode(mode) => options.mode = Some(*mode),
             Variation::Position(index) => options.position = *index,
             Variation::RoleArguments => options.roles = Some(SettingSource::Argument),
+            Variation::RestartPolicy => options.adds_restart_policy = true,
         }
     }
 }

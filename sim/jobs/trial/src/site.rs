@@ -86,6 +86,8 @@ pub struct FailoverSite<'a> {
 pub enum RestartPolicy {
     #[default]
     Unstated,
+    /// The platform does nothing, so somebody has to notice the crash.
+    ByHand,
     Never,
     AfterSeconds(u64),
 }

@@ -83,7 +83,7 @@ fn the_model_does_not_pass_a_cluster_that_moves_as_a_whole() {
     let (code, report) = table(&lab, &format!("{options} --drill all-pods-restart"));
     lab.write("all.json", &report["scenario"].to_string());
     assert_eq!(code, 3);
-    assert!(warnings(&report).contains("CLUSTER MEET"));
+    assert!(warnings(&report).contains("Reintroduce the nodes"));
     assert_eq!(lab.run(&["run", "all.json"]).code, 3);
 
     let (code, report) = table(&lab, &format!("{options} --drill rolling-restart"));

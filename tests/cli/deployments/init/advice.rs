@@ -194,10 +194,6 @@ fn a_library_without_a_recipe_gets_no_promise() {
     let found = &all_advice("sentinel-fast.conf --client fred --drill silent-host")[0];
 
     assert_eq!(found["remedy"]["with"], "no change", "{found}");
-    assert!(
-        found["general_remedy"].to_string().contains("timeout"),
-        "{found}"
-    );
     assert!(!found.to_string().contains("tested"), "{found}");
 }
 

@@ -49,14 +49,14 @@ fn a_known_loss_passes_until_it_grows_even_if_it_is_accepted() {
     let gate = format!("--drill split-brain {KNOWN}");
     let text = drill(&lab, &gate, 0);
     assert!(text.contains("ongoing: lost-write"), "{text}");
-    assert!(text.contains("not change the exit code"), "{text}");
+    assert!(!text.contains("the command."), "{text}");
 
     lab.write("valkey.conf", "port 6379\nappendonly yes\n");
     for accept in ["", "--accept split-brain"] {
         let text = drill(&lab, &format!("{gate} {accept} --junit out.xml"), 1);
         assert!(text.contains("regressed: lost-write"), "{text}");
         assert!(text.contains(&format!("rose from {lost} to")), "{text}");
-        assert!(!text.contains("not change the exit code"), "{text}");
+        assert!(text.contains("the command."), "{text}");
         assert!(lab.read("out.xml").contains("<failure"));
     }
     drill(
@@ -67,17 +67,14 @@ fn a_known_loss_passes_until_it_grows_even_if_it_is_accepted() {
 }
 
 #[test]
-fn an_outage_that_fails_no_drill_is_said_to_pass_but_may_not_grow() {
+fn an_outage_that_fails_no_drill_passes_but_may_not_grow() {
     let lab = lab(FENCED);
     record(&lab, "--drill crash");
     detect_after(&lab, 20);
 
     let text = drill(&lab, "--drill crash --no-advice", 0);
     let (opening, _) = text.split_once(" 1. A crash").expect(&text);
-    assert!(
-        opening.contains("Risk 1 does not change the exit code."),
-        "{text}"
-    );
+    assert!(!opening.contains("fail"), "{text}");
 
     let text = drill(&lab, &format!("--drill crash {KNOWN}"), 1);
     assert!(

@@ -52,7 +52,7 @@ fn files_have_known_problems_only_if_the_deployment_is_broken() {
             "replica-announce-ip 10.0.0.1",
             REMOTE,
         ],
-        "Several servers announce",
+        "bind or announce 10.0.0.1:6379",
     );
     check(&[TLS, &format!("{TLS}\n{REMOTE}")], "");
     check(&[TLS, LOCAL], "Set tls-replication yes");

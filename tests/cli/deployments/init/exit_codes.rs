@@ -127,7 +127,7 @@ fn only_its_name_lets_a_defect_pass_that_loses_old_data() {
     for options in ["--max-lost-writes 0", "--accept crash", KNOWN] {
         let text = drill(&lab, &format!("{crash} {options} --junit out.xml"), 1);
         assert!(text.contains("--accept unnamed-volume"), "{text}");
-        assert!(!text.contains("not change the exit code"), "{text}");
+        assert!(text.contains("Risk 1 fails the command."), "{text}");
         assert!(lab.read("out.xml").contains("<failure"));
     }
     drill(&lab, &format!("{crash} --accept unnamed-volume"), 0);
@@ -170,7 +170,7 @@ fn a_failure_that_the_baseline_has_fails_no_case() {
 }
 
 #[test]
-fn a_loss_that_no_setting_prevents_passes_with_its_bound() {
+fn a_loss_that_no_setting_prevents_passes() {
     let lab = lab();
     lab.write("lax.conf", &FENCED.replace("lag 3", "lag 30"));
     lab.write("nodes.conf", &cluster_nodes(3));
@@ -182,7 +182,7 @@ fn a_loss_that_no_setting_prevents_passes_with_its_bound() {
         "go-redis nodes.conf --set cluster-node-timeout=5000",
     ] {
         let text = drill(&lab, &format!("{partition} {inputs}"), 0);
-        assert!(text.contains("no run lost over"), "{text}");
+        assert!(text.contains(" unavoidable"), "{text}");
         drill(
             &lab,
             &format!("{partition} {inputs} --max-lost-writes 0"),
@@ -206,7 +206,7 @@ fn a_client_that_stays_with_a_cut_off_primary_fails_if_its_recipe_leaves() {
 
     drill(&lab, &format!("{partition} ioredis-5"), 1);
     let text = drill(&lab, &format!("{partition} redis-py"), 0);
-    assert!(text.contains("it ends with the partition"), "{text}");
+    assert!(text.contains("found no risk"), "{text}");
     drill(&lab, &format!("{partition} redis-py --max-outage 1m"), 1);
 }
 

@@ -169,7 +169,7 @@ fn only_known_acl_rules_or_a_mismatch_need_real_servers() {
         ("acl-state.txt", 0),
         ("acl-state.txt acl-list.txt", 3),
         ("one", 0),
-        ("one other", 3),
+        ("one other", 1),
     ] {
         let options = "--drill crash --max-outage 1m --seeds 1 --no-advice";
         let (code, report) = table(&lab, &format!("{inputs} {LIGHT_LOAD} {options}"));

@@ -206,7 +206,7 @@ fn all_drills_give_one_table() {
         "{}",
         unknown.stdout
     );
-    assert_eq!(unknown.code, 3);
+    assert_eq!(unknown.code, 1);
 }
 
 #[test]

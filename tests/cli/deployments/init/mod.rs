@@ -24,6 +24,7 @@ mod observed;
 mod one_server;
 mod platforms;
 mod proxies;
+mod resolved_values;
 mod risks;
 mod rollouts;
 mod sources;

@@ -483,7 +483,7 @@ fn the_longest_drill_has_a_sparse_load() {
 fn servers_at_a_loopback_address_are_lost_together() {
     let lab = lab();
     lab.write("local", &lab.read("prod").replace("10.0.0.1", "127.0.0.1"));
-    let line = "local aof --drill silent-host --seeds 1 --no-advice";
+    let line = "local aof --drill silent-host --seeds 1 --no-advice --client jedis";
 
     let (code, text) = drill(&lab, line);
     assert_eq!(code, 1, "{text}");

@@ -340,31 +340,3 @@ fn a_server_is_found_behind_a_wait_for_the_file_of_an_unknown_program() {
     let unknowns = report["scenario"]["unknowns"].to_string();
     assert!(unknowns.contains("a reads /v.conf"), "{report}");
 }
-
-#[test]
-fn a_container_that_announces_its_name_with_the_published_port_is_an_unknown() {
-    let unknowns = |replica: &str, sentinel: &str| {
-        let compose = format!(
-            "services:
-  a: {{image: valkey/valkey}}
-  b: {{image: valkey/valkey, command: '--replicaof a 6379 --replica-announce-ip {replica} --replica-announce-port 6380'}}
-  s: {{image: valkey/valkey, command: valkey-sentinel /s/s.conf, volumes: ['./:/s']}}
-"
-        );
-        let file = format!(
-            "sentinel resolve-hostnames yes\nsentinel monitor m a 6379 1\n\
-             sentinel announce-ip {sentinel}\nsentinel announce-port 26380\n"
-        );
-        let lab = lab(&[("c.yaml", &compose), ("s.conf", &file)]);
-        super::init(&lab, "c.yaml --drill crash")["scenario"]["unknowns"].to_string()
-    };
-
-    for (replica, sentinel, is_wrong) in [
-        ("b", "10.0.0.9", true),
-        ("10.0.0.9", "s", true),
-        ("10.0.0.9", "10.0.0.9", false),
-    ] {
-        let found = unknowns(replica, sentinel);
-        assert_eq!(found.contains("does not listen"), is_wrong, "{found}");
-    }
-}

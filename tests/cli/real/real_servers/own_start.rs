@@ -94,6 +94,23 @@ fn sound_files_survive_a_crash_and_a_failback() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
+fn one_file_is_the_template_of_the_other_processes_even_with_tls() {
+    let tls = "port 0\ntls-replication yes\ntls-cert-file /no/such/file";
+    let files = with_sentinels(
+        &format!("{tls}\ntls-port 6379"),
+        &format!("{tls}\ntls-port 26379"),
+    );
+    for template in [&files[..2], &cluster("")[..1]] {
+        let (_, report) = drill(template, &[]);
+        assert_eq!(report["start"]["result"], "passed", "{}", report["start"]);
+    }
+
+    let wrong_port = with_sentinels("replica-announce-port 6380", "");
+    assert_fails(&wrong_port[..2], ":6380 with the flags s_down");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
 fn a_wrong_identity_or_address_is_the_first_risk() {
     let id = format!("sentinel myid {}", "a".repeat(40));
     assert_fails(
@@ -161,11 +178,11 @@ fn a_refused_setting_fails_only_on_the_stated_version_and_is_not_quoted() {
 #[ignore = "needs REBOUND_SERVERS"]
 fn forwarded_ports_and_another_version_are_not_started() {
     let files = with_sentinels("replica-announce-port 6380", "");
-    for options in [["--ignore", "nat"], ["--from", "8.0"]] {
+    for (options, expected) in [(["--ignore", "nat"], 0), (["--from", "8.0"], 3)] {
         let (code, report) = drill(&files, &options);
         assert_eq!(
             (code, &report["start"]["result"]),
-            (0, &"not-started".into())
+            (expected, &"not-started".into())
         );
     }
 }

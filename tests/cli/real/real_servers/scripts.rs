@@ -408,3 +408,44 @@ fn a_pod_that_loses_its_host_returns_without_its_empty_dir() {
     );
     assert_has(&log, &["I'm db-0#2"]);
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_drill_takes_the_settings_that_it_cannot_read_from_the_running_scripts() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let compose = |option: &str| {
+        format!(
+            "services:
+  db:
+    image: valkey/valkey:9.1
+    volumes: ['./data:/data']
+    command: valkey-server --appendonly yes {option}
+  watch:
+    image: valkey/valkey:9.1
+    command: [sh, -c, \"echo sentinel resolve-hostnames yes > /tmp/s.conf; \
+              echo sentinel monitor x db 6379 1 | awk '{{sub(/x/, NR)}} 1' >> /tmp/s.conf; \
+              exec valkey-sentinel /tmp/s.conf\"]
+"
+        )
+    };
+    let drill = "drill compose.yml --drill quick-restart --clients 1 --seeds 1 --no-advice";
+    let with_scripts = format!("{drill} --scripts pods");
+
+    workspace.write("compose.yml", &compose(""));
+    export(&workspace, "compose.yml --drill crash");
+    let guessed = workspace.json(drill, &server);
+    assert_eq!(guessed["drills"][0]["figures"], Value::Null, "{guessed}");
+
+    let report = workspace.json(&with_scripts, &server);
+    assert_eq!(report["scenario"]["sentinel"]["service"], "1", "{report}");
+    assert_eq!(report["drills"][0]["result"], "ok", "{report}");
+
+    workspace.write("compose.yml", &compose("--min-replicas-to-write 1"));
+    export(&workspace, "compose.yml --drill crash");
+    let ended = workspace.run(&with_scripts, &server);
+    assert_eq!(ended.status.code(), Some(2), "{ended:?}");
+    assert_has(
+        &String::from_utf8_lossy(&ended.stderr),
+        &["is not served even without a fault"],
+    );
+}

@@ -20,6 +20,7 @@ pub use rebound_scenario::scenario::programs::ServerError;
 pub use rebound_server::valkey::ServerBuild;
 
 use std::any::Any;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use derive_more::From;
@@ -78,6 +79,12 @@ pub trait ServerLauncher: OpaqueServerBinaries {
         _deployment: &own_start::OwnStart,
     ) -> Result<own_start::OwnStartResult, ServerError> {
         Err(ServerError::new("these servers cannot start a deployment"))
+    }
+
+    /// Returns the lines of configuration with which the scripts of pods first executed each server or
+    /// Sentinel, by its name in the scenario. It is empty before the first run.
+    fn scripted_settings(&self) -> BTreeMap<String, Vec<String>> {
+        BTreeMap::new()
     }
 
     /// Returns whether a node's script has run on a processor that cannot hide `RDRAND`.

@@ -2,6 +2,8 @@
 
 use itertools::Itertools;
 use rebound_advice::rule::HarmKind;
+use rebound_advice::steps::MOVE_TO_VOLUMES;
+use rebound_import::drill::REINTRODUCE_NODES;
 use rebound_sim::results::Margin;
 
 use super::fix_text::FixText;
@@ -9,11 +11,12 @@ use super::{AdviceObstacle, ChangeInstructions, DrillAdvice, DrillRemedy};
 use crate::cause::{RestartSource, RiskCause};
 use crate::risk::{DrillRisk, RiskKind};
 
-/// Describes the fix for the first drill of `risk`, and names the drills for which it is not enough.
-pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> FixText {
+/// Describes the fixes for the drills of `risk`, after any `simpler` one.
+pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice], simpler: Option<String>) -> FixText {
     let first = all.first();
     let remedy = first.and_then(DrillAdvice::recommended);
     let mut fix = FixText::default();
+    fix.add_all(simpler);
     match first.zip(remedy) {
         Some((advice, remedy)) => describe_remedy(advice, remedy, &mut fix),
         None => fix.add_all(describe_absence(risk, first)),
@@ -39,7 +42,7 @@ pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> FixText {
                 fix.name_changes(&format!("Trade-off for {drills}"), other);
             }
             Some(other) => fix.name_changes(&format!("For {drills}"), other),
-            None => fix.add(&format!("No fix was found for {drills}.")),
+            None => {}
         }
         fix.add_all(other.and_then(order_warning));
     }
@@ -49,13 +52,13 @@ pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> FixText {
 /// Returns whether the report offers a change for `risk`. A trade-off does not count, because a user
 /// may rightly decline its price.
 pub(super) fn exists(risk: &DrillRisk, all: &[DrillAdvice]) -> bool {
-    let has_untested_fix = risk.cause.as_ref().and_then(untested_remedy).is_some();
+    let has_procedure = risk.cause.as_ref().and_then(procedure_for).is_some();
     let has_fix = |advice: &DrillAdvice| match (advice.recommended(), &advice.obstacle) {
         (Some(remedy), _) => !remedy.is_trade_off,
         (None, Some(AdviceObstacle::Unsafe { .. })) => false,
         // The fix is left for the next report.
         (None, Some(AdviceObstacle::NoRoom { .. } | AdviceObstacle::OverBudget)) => true,
-        (None, _) => has_untested_fix || advice.general_remedy.is_some(),
+        (None, _) => has_procedure,
     };
 
     // A defect has its fix in its own words.
@@ -63,7 +66,7 @@ pub(super) fn exists(risk: &DrillRisk, all: &[DrillAdvice]) -> bool {
     risk.defect.is_some()
         || is_left_to_run
         || all.iter().any(has_fix)
-        || (all.is_empty() && has_untested_fix)
+        || (all.is_empty() && has_procedure)
 }
 
 /// Warns against a shortcut, if one of the changes is safe only in the order of its steps.
@@ -132,12 +135,12 @@ fn describe_effect(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
 }
 
 fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> Option<String> {
-    // A change that a run has shown to be unsafe must not return as an untested one.
     match advice.and_then(|advice| advice.obstacle.as_ref()) {
-        Some(obstacle @ AdviceObstacle::Unsafe { .. }) => {
-            return Some(format!("No safe fix was found. {}", obstacle.describe()));
-        }
-        Some(obstacle @ (AdviceObstacle::NoRoom { .. } | AdviceObstacle::OverBudget)) => {
+        Some(
+            obstacle @ (AdviceObstacle::Unsafe { .. }
+            | AdviceObstacle::NoRoom { .. }
+            | AdviceObstacle::OverBudget),
+        ) => {
             return Some(obstacle.describe());
         }
         Some(
@@ -146,54 +149,30 @@ fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> Option<St
         | None => {}
     }
 
-    if let Some(remedy) = risk.cause.as_ref().and_then(untested_remedy) {
-        return Some(format!("Untested fix: {remedy}."));
+    if risk.kind == RiskKind::Bounces {
+        return Some(
+            "For a fix, pass its scenario and seed (--verbose) to `rebound run`.".to_owned(),
+        );
     }
-    Some(match advice {
-        Some(DrillAdvice {
-            general_remedy: Some(remedy),
-            ..
-        }) => remedy.clone(),
-        // The report says that once for all drills.
-        Some(advice) if advice.awaits_firm_answer() => return None,
-        Some(advice) => format!(
-            "No fix was found for {}. {}",
-            advice.drill,
-            advice.why_no_remedy()
-        ),
-        None if risk.kind == RiskKind::Bounces => {
-            "For a fix, pass its scenario and seed (--verbose) to `rebound run`.".to_owned()
-        }
-        None => "No fix is known.".to_owned(),
-    })
+    risk.cause
+        .as_ref()
+        .and_then(procedure_for)
+        .map(str::to_owned)
 }
 
-/// Returns the change that removes a cause by definition, for when no run could measure one.
-fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
-    use RiskCause::*;
-
-    Some(match cause {
-        FewVoters { .. } => "spread the slots over three primaries, each with a replica",
-        NoReplica => {
-            "add a new, empty server as a replica. Without a cluster, it also takes three Sentinels"
+/// Refers to the steps of the operators' guide that remove a cause, which are tested on plain servers.
+fn procedure_for(cause: &RiskCause) -> Option<&'static str> {
+    if matches!(
+        cause,
+        RiskCause::Restart {
+            source: RestartSource::NoVolume,
+            ..
         }
-        NoAutomaticFailover | ImpossibleQuorum { .. } => "run three Sentinels with a quorum of 2",
-        SharedHost => "spread the processes over three hosts, in different zones",
-        Restart { source, .. } if *source == RestartSource::NoVolume => {
-            "give each server a persistent volume, and keep an AOF on it. That restarts the server \
-             empty, so follow \"Move the data to volumes\" in docs/operators/procedures.md"
-        }
-        Restart { .. }
-        | StalePrimary
-        | TwoPrimaries
-        | RivalPrimary
-        | WritableReplica { .. }
-        | Unreplicated
-        | NewAddresses
-        | DetachedSuccessor { .. }
-        | RepeatedFailovers { .. }
-        | Obstacle { .. }
-        | Bounce { .. }
-        | Mistake { .. } => return None,
-    })
+    ) {
+        Some(MOVE_TO_VOLUMES)
+    } else if *cause == RiskCause::NewAddresses {
+        Some(REINTRODUCE_NODES)
+    } else {
+        None
+    }
 }

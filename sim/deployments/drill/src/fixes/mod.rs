@@ -8,6 +8,7 @@ mod experiment;
 mod fix;
 mod fix_text;
 mod procedure;
+mod restart_policy;
 mod runs;
 mod safety;
 mod screening;
@@ -51,9 +52,6 @@ pub struct DrillAdvice {
     obstacle: Option<AdviceObstacle>,
     /// The inputs that would allow further changes, or settle the condition of a recommended one.
     missing_inputs: Vec<&'static str>,
-    /// The remedy in words for a library without a recipe. Its effect was not measured.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    general_remedy: Option<String>,
 }
 
 /// The reason why a harm has no remedy. `with` names the changes that helped.

@@ -75,7 +75,6 @@ impl<'a> RemedySearch<'a> {
             remedy: None,
             obstacle: None,
             missing_inputs: Vec::new(),
-            general_remedy: None,
         };
 
         // Advice needs a drill that ran to its end.
@@ -288,7 +287,6 @@ impl<'a> RemedySearch<'a> {
         let mut symptoms = target.symptoms();
         if !self.guesses_library(target) {
             symptoms.harmed_groups = client_groups(plan);
-            advice.general_remedy = target.general_remedy(plan);
         } else if target.outage_of_client().is_some() {
             advice.missing_inputs.push("--client");
         }

@@ -10,7 +10,7 @@ use rebound_import::defect::DefectKind::{NoVolume, UnnamedVolume};
 
 use super::procedure::ChangeProcedure;
 use super::search::{RemedySearch, SearchStage};
-use super::{AdviceTarget, DrillAdvice, DrillRemedy, fix};
+use super::{AdviceTarget, DrillAdvice, DrillRemedy, fix, restart_policy};
 use crate::outcome::DrillOutcome;
 use crate::rehearsal::Rehearsal;
 use crate::risk::{DrillRisk, RiskKind};
@@ -70,10 +70,16 @@ impl<'a> ReportSearch<'a> {
         table: &'a [DrillOutcome],
         risks: &[DrillRisk],
     ) -> Self {
+        // No fix may rest on a guessed setting.
+        let measured = if rehearsal.notes.has_guessed_settings {
+            &[]
+        } else {
+            table
+        };
         ReportSearch {
             search: RemedySearch::new(rehearsal, table),
             table,
-            risks: risks.iter().map(|risk| harms_of(risk, table)).collect(),
+            risks: risks.iter().map(|risk| harms_of(risk, measured)).collect(),
             plainly_treated: 0,
             is_finished: false,
         }
@@ -97,10 +103,12 @@ impl<'a> ReportSearch<'a> {
 
         let harms = self.risks[index].iter();
         let all: Vec<DrillAdvice> = harms.flat_map(|harm| harm.advice.clone()).collect();
-        let fix = fix::describe(risk, &all);
+        let restart = restart_policy::offer(risk, self.search.runs.rehearsal)?;
+        risk.lacks_fix = restart.is_none() && !fix::exists(risk, &all);
+
+        let fix = fix::describe(risk, &all, restart);
         risk.fix = (!fix.text.is_empty()).then_some(fix.text);
         risk.fix_references = fix.references;
-        risk.lacks_fix = !fix::exists(risk, &all);
         Ok(all)
     }
 

@@ -1,12 +1,9 @@
 //! The symptoms of one harm of a drill.
 
 use itertools::Itertools;
-use rebound_advice::client_sentences::general_sentence;
-use rebound_advice::recipe::preset_name;
 use rebound_advice::rule::HarmKind;
 use rebound_advice::symptom::{HarmSymptoms, Symptom};
 use rebound_batch::explain::ExplainedOutage;
-use rebound_recipes::KnownLibrary;
 use rebound_sim::results::{Cause, CheckId, Margin, Owner};
 use rebound_sim::scenario::Plan;
 use rebound_trial::observation::is_probe;
@@ -57,23 +54,6 @@ impl<'a> AdviceTarget<'a> {
         runs.filter_map(|run| run.outage.as_ref())
             .filter(|outage| outage.owned_ns(Owner::Client) > Margin::OUTAGE_NOISE.0)
             .max_by_key(|outage| outage.owned_ns(Owner::Client))
-    }
-
-    /// Returns the remedy that the diagnosis gives for a library without a recipe.
-    pub(super) fn general_remedy(self, plan: &Plan) -> Option<String> {
-        let outage = self.outage_of_client()?;
-        let index = plan
-            .groups
-            .iter()
-            .position(|group| group.name == outage.group)?;
-        if KnownLibrary::with_recipe_for(preset_name(plan, index)?).is_some() {
-            return None;
-        }
-
-        let remedy = general_sentence(*outage.remedies().first()?);
-        Some(format!(
-            "In the clients: {remedy} Rebound has no recipe for this library, so the effect is unknown."
-        ))
     }
 }
 

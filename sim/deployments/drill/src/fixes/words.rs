@@ -132,7 +132,9 @@ impl DrillRemedy {
     pub(super) fn withheld(advice: &DrillAdvice) -> DrillRemedy {
         DrillRemedy {
             with: "no change".to_owned(),
-            details: ask_for(&advice.missing_inputs).unwrap_or_else(|| advice.describe()),
+            details: ask_for(&advice.missing_inputs)
+                .or(advice.describe())
+                .unwrap_or_default(),
             is_withheld: true,
             ..DrillRemedy::new(Vec::new(), advice.harm.clone())
         }
@@ -165,46 +167,30 @@ impl DrillRemedy {
 }
 
 impl DrillAdvice {
-    /// Refers to the recommended changes, or reports that the search found none.
-    pub fn describe(&self) -> String {
-        let harm = self.worst;
-        if let Some(remedy) = self.recommended() {
-            let verb = if remedy.is_trade_off {
-                "consider"
-            } else {
-                "make"
-            };
-            let mut text = format!(
-                "Against the {harm}, {verb} {}: {}.",
-                remedy.numbers(),
-                remedy.with
-            );
-            if remedy.is_partial {
-                text += " Its gain is partial.";
-            }
-            if remedy.is_trade_off {
-                text += " It is a trade-off, so read its cost first.";
-            }
-            return text;
-        }
+    /// Refers to the recommended changes, or else says why the most promising one is not among them.
+    pub fn describe(&self) -> Option<String> {
+        let Some(remedy) = self.recommended() else {
+            return self.obstacle.as_ref().map(AdviceObstacle::describe);
+        };
 
-        match &self.general_remedy {
-            Some(remedy) => remedy.clone(),
-            None => format!(
-                "No remedy was found for the {harm}. {}",
-                self.why_no_remedy()
-            ),
-        }
-    }
-
-    pub(super) fn why_no_remedy(&self) -> String {
-        if let Some(obstacle) = &self.obstacle {
-            obstacle.describe()
-        } else if self.tried_changes.is_empty() {
-            "Rebound has no safe change to try for it.".to_owned()
+        let verb = if remedy.is_trade_off {
+            "consider"
         } else {
-            "No change that was tried for it improved it safely, and by at least 20%.".to_owned()
+            "make"
+        };
+        let mut text = format!(
+            "Against the {}, {verb} {}: {}.",
+            self.worst,
+            remedy.numbers(),
+            remedy.with
+        );
+        if remedy.is_partial {
+            text += " Its gain is partial.";
         }
+        if remedy.is_trade_off {
+            text += " It is a trade-off, so read its cost first.";
+        }
+        Some(text)
     }
 }
 

@@ -4,6 +4,7 @@ use itertools::Itertools;
 use rebound_import::defect::{DefectKind, DeploymentDefect, FactOrigin};
 
 use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Persistence;
 use rebound_trial::fitness::{KnownSetting, UnfitValue};
 
 use super::{DrillRisk, RiskKind};
@@ -83,6 +84,20 @@ pub(crate) fn loses_old_data(defect: &DeploymentDefect, plan: &Plan) -> bool {
     risk.kind == RiskKind::OldDataLost && !risk.is_rare
 }
 
+/// Returns whether the deployment is meant to fail over, and the files show that it cannot.
+pub(crate) fn prevents_failover(defect: &DeploymentDefect, plan: &Plan) -> bool {
+    use DefectKind::{Access, FailedOwner, NoCandidate, NoMajority, NoReplica, RefusedWrites};
+
+    let is_assumed = |origin: &FactOrigin| matches!(origin, FactOrigin::Assumed(_));
+    let is_read = defect.origins.is_empty() || !defect.origins.iter().all(is_assumed);
+    let is_automatic = plan.sentinel.is_some() || plan.cluster.is_some();
+    let is_grave = matches!(
+        defect.kind,
+        Access | FailedOwner | NoCandidate | NoMajority | NoReplica | RefusedWrites
+    );
+    is_grave && is_read && is_automatic && plan.platform.is_none()
+}
+
 /// Returns a defect's evidence and fix, with the places that show it and the assumptions behind it.
 pub(super) fn describe(defect: &DeploymentDefect) -> String {
     let mut places = Vec::new();
@@ -96,7 +111,7 @@ pub(super) fn describe(defect: &DeploymentDefect) -> String {
 
     let mut text = defect.text.clone();
     if !places.is_empty() {
-        text += &format!(" See {}.", places.join(" and "));
+        text += &format!(" See {}.", places.join(", "));
     }
     if !assumed.is_empty() {
         text += &format!(
@@ -122,7 +137,12 @@ pub(super) fn is_shown_by(defect: &DeploymentDefect, risk: &DrillRisk, plan: &Pl
         !is_of_successor && matches!(cause, RiskCause::Restart { source, .. } if *source == wanted)
     };
     match defect.kind {
-        DefectKind::NoVolume => restarts_from(RestartSource::NoVolume),
+        DefectKind::NoVolume => {
+            // A node whose volume has only `nodes.conf` is simulated as one without persistence.
+            let keeps_only_identity = plan.nodes[0].config.persistence == Persistence::None;
+            restarts_from(RestartSource::NoVolume)
+                || (keeps_only_identity && restarts_from(RestartSource::NothingSaved))
+        }
         DefectKind::NothingSaved => restarts_from(RestartSource::NothingSaved),
         DefectKind::UnsavedSetting => {
             let is_from_files = matches!(cause, RiskCause::Restart { source, .. } if *source != RestartSource::NoVolume);

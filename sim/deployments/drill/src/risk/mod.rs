@@ -23,7 +23,7 @@ use crate::cause::{DecidingPrimary, DrillCauses, RiskCause};
 use crate::control::StandingHarm;
 use crate::outcome::DrillOutcome;
 use crate::own_start::{FileStart, FileStartResult};
-pub(crate) use defects::loses_old_data;
+pub(crate) use defects::{loses_old_data, prevents_failover};
 pub use standing::ExplainedRisk;
 
 /// A kind of harm, the worst first.
@@ -90,6 +90,9 @@ pub struct DrillRisk {
     /// True if it takes several failures at once.
     #[serde(skip)]
     is_rare: bool,
+    /// True if it is the harm of drills in which no replica took over.
+    #[serde(skip)]
+    lacks_failover: bool,
     #[serde(skip)]
     is_certain_mistake: bool,
 }
@@ -169,10 +172,23 @@ impl RiskExample<'_> {
         }
     }
 
+    /// Returns whether every sound deployment has this harm, and the user has set no limit below it.
     fn is_unavoidable(&self) -> bool {
         let unavoidable = self.row.unavoidable;
-        (self.kind == RiskKind::RecentWritesLost && unavoidable.loss)
-            || (self.kind == RiskKind::NoRecovery && unavoidable.outage)
+        let exceeds = |limit| {
+            self.row
+                .figures
+                .iter()
+                .any(|figures| figures.exceeds(limit))
+        };
+
+        if self.kind == RiskKind::RecentWritesLost {
+            // Another procedure can prevent the loss of a planned failover.
+            let is_planned = self.row.failover.properties().is_hand_over;
+            unavoidable.loss && !is_planned && !exceeds(LimitKind::LostWrites)
+        } else {
+            self.kind == RiskKind::NoRecovery && unavoidable.outage && !exceeds(LimitKind::Outage)
+        }
     }
 
     fn is_rare(&self) -> bool {
@@ -297,6 +313,10 @@ pub fn rank(
     plan: &Plan,
 ) -> Vec<DrillRisk> {
     let mut all = rows.iter().flat_map(examples).collect_vec();
+    all.retain(|example| !example.is_unavoidable());
+    if notes.has_guessed_settings {
+        all.retain(|example| example.cause.iter().any(RiskCause::needs_no_setting));
+    }
     all.sort_by_key(RiskExample::rank);
 
     // A permanent outage without a promotion already reports the missing failover and its cause.
@@ -340,16 +360,19 @@ pub fn rank(
     let measured = groups.iter().map(|group| {
         let first = &group[0];
         let drills = group.iter().map(|example| example.row.drill.clone());
+        let is_outage = matches!(first.kind, RiskKind::NoRecovery | RiskKind::NoFailover);
 
-        let mut why = first.why(plan);
-        if group.iter().all(RiskExample::is_unavoidable) {
-            why = format!("{why} {}", first.bound());
-        }
         DrillRisk {
             drills: drills.unique().collect(),
             primary: first.deciding_primary().cloned(),
             is_rare: first.is_rare(),
-            ..DrillRisk::new(first.kind, first.cause.clone(), first.title(plan), why)
+            lacks_failover: is_outage && first.row.causes.lacks_failover,
+            ..DrillRisk::new(
+                first.kind,
+                first.cause.clone(),
+                first.title(plan),
+                first.why(plan),
+            )
         }
     });
 
@@ -383,15 +406,24 @@ fn add_defects(risks: &mut Vec<DrillRisk>, all: &[DeploymentDefect], plan: &Plan
 
         let mut others = risks.iter_mut();
         let Some(risk) = others.find(|risk| defects::is_shown_by(defect, risk, plan)) else {
-            risks.push(defects::risk_of(defect, plan));
+            let mut own = defects::risk_of(defect, plan);
+            if prevents_failover(defect, plan) {
+                let explained =
+                    risks.extract_if(.., |risk| risk.lacks_failover && risk.defect.is_none());
+                own.explains = explained.map(ExplainedRisk::from).collect();
+            }
+            risks.push(own);
             continue;
         };
 
         // The run's own words would blame the client for a Service, or repeat the defect.
-        let replaces_cause = matches!(
-            defect.kind,
-            DefectKind::PinnedService | DefectKind::NoMajority | DefectKind::NoCandidate
-        );
+        let denies_saving = defect.kind == DefectKind::NoVolume
+            && !risk.cause.iter().any(RiskCause::needs_no_setting);
+        let replaces_cause = denies_saving
+            || matches!(
+                defect.kind,
+                DefectKind::PinnedService | DefectKind::NoMajority | DefectKind::NoCandidate
+            );
         let text = defects::describe(defect);
         risk.defect = Some(defect.kind);
         if replaces_cause {
@@ -419,23 +451,41 @@ impl DrillRisk {
             fix_references: Vec::new(),
             lacks_fix: false,
             is_rare: false,
+            lacks_failover: false,
             is_certain_mistake: false,
         }
     }
 
-    /// Returns the risk of files that have not worked on a real server, which precedes all others.
-    pub fn of_start(start: &FileStart) -> Option<DrillRisk> {
-        let why = start.evidence.clone()?;
-        let cause = RiskCause::Mistake { text: why.clone() };
-        Some(DrillRisk {
-            is_certain_mistake: start.result == FileStartResult::Failed,
+    /// Makes files that have not worked on a real server the first of the `risks`. If a mistake in them
+    /// is the first risk already, the start adds its evidence to that.
+    pub fn add_start(risks: &mut Vec<DrillRisk>, start: &FileStart) {
+        let Some(evidence) = &start.evidence else {
+            return;
+        };
+        let has_failed = start.result == FileStartResult::Failed;
+
+        let is_mistake =
+            |risk: &DrillRisk| risk.is_certain_mistake || risk.defect == Some(DefectKind::Access);
+        if let Some(first) = risks.first_mut().filter(|risk| is_mistake(risk)) {
+            first.why += &format!(" {} {evidence}", start.summary);
+            first.is_certain_mistake |= has_failed;
+            return;
+        }
+
+        let cause = RiskCause::Mistake {
+            text: evidence.clone(),
+        };
+        let title = start.summary.clone();
+        let risk = DrillRisk {
+            is_certain_mistake: has_failed,
             ..DrillRisk::new(
                 RiskKind::Misconfigured,
                 Some(cause),
-                start.summary.clone(),
-                why,
+                title,
+                evidence.clone(),
             )
-        })
+        };
+        risks.insert(0, risk);
     }
 
     /// Returns whether it fails the command, whatever the rows show.

@@ -20,16 +20,20 @@ pub struct ExplainedRisk {
     pub title: String,
 }
 
-/// Replaces the `risks` that `harm` explains with one risk.
-pub(super) fn gather(risks: &mut Vec<DrillRisk>, harm: &StandingHarm, all: &[DeploymentDefect]) {
-    let explained = risks.extract_if(.., |risk| explains(harm, risk));
-    let explained = explained
-        .map(|risk| ExplainedRisk {
+impl From<DrillRisk> for ExplainedRisk {
+    fn from(risk: DrillRisk) -> Self {
+        ExplainedRisk {
             kind: risk.kind,
             drills: risk.drills,
             title: risk.title,
-        })
-        .collect_vec();
+        }
+    }
+}
+
+/// Replaces the `risks` that `harm` explains with one risk.
+pub(super) fn gather(risks: &mut Vec<DrillRisk>, harm: &StandingHarm, all: &[DeploymentDefect]) {
+    let explained = risks.extract_if(.., |risk| explains(harm, risk));
+    let explained = explained.map(ExplainedRisk::from).collect_vec();
 
     let wanted = if harm.is_misrouted {
         DefectKind::NoRoleCheck

@@ -154,21 +154,6 @@ impl RiskExample<'_> {
         text
     }
 
-    /// States the bound of a harm that no setting prevents.
-    pub(super) fn bound(&self) -> String {
-        if self.kind == RiskKind::NoRecovery {
-            return "No setting prevents this without losing those writes, and it ends with the partition.".to_owned();
-        }
-
-        let seconds = self
-            .figures
-            .lost_span_ns
-            .unwrap_or(0)
-            .div_ceil(SECOND)
-            .max(1);
-        format!("Even sound settings allow this loss, and no run lost over {seconds}s of writes.")
-    }
-
     fn describe(&self, cause: &RiskCause) -> String {
         let sentence = match cause {
             RiskCause::Restart { source, is_copied } => &describe_restart(*source, *is_copied),

@@ -2,7 +2,7 @@
 
 pub(crate) mod access;
 mod managed;
-mod passwords;
+pub(crate) mod passwords;
 pub(crate) mod sentinel;
 pub(crate) mod service;
 pub(crate) mod settings;
@@ -73,8 +73,10 @@ impl ImportedDeployment {
         managed::report_refusals(&inputs, platform, options, notes);
 
         access::mask_command_names(&mut inputs.processes);
+        let mut passwords = passwords::collect(&inputs.processes);
+        passwords.append(&mut inputs.replaced_passwords);
         let mut deployment = ImportedDeployment {
-            passwords: passwords::collect(&inputs.processes),
+            passwords,
             platform,
             keeps_writers_connected: platform == Some(ManagedService::ElastiCache)
                 && managed::keeps_writers_connected(&inputs),
@@ -116,6 +118,7 @@ impl ImportedDeployment {
         deployment.cluster_replicas = inputs.cluster_replicas;
         deployment.texts = inputs.texts;
         deployment.drop_health_checks();
+        notes.has_guessed_settings = inputs.processes.iter().any(ProcessConfig::is_uncertain);
         deployment
     }
 
@@ -198,6 +201,15 @@ impl ImportedDeployment {
             .map_or("valkey.conf or the output of CONFIG GET *", |platform| {
                 PlatformProfile::of(platform).settings_input
             })
+    }
+
+    /// Returns whether the servers were only asked, so that no input shows their users.
+    pub fn hides_acl_rules(&self) -> bool {
+        self.platform.is_none()
+            && self.servers().any(|server| server.is_observed)
+            && !self
+                .servers()
+                .any(|server| server.has_server_config("user"))
     }
 
     /// Returns whether a reply shows a replica that is connected.

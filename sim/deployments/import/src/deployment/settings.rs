@@ -141,6 +141,13 @@ impl ImportedSettings {
             .is_some_and(|facts| facts.is_uncertain)
     }
 
+    /// Returns a value that is equal for a process and for one that the drills have copied from it.
+    pub(crate) fn identity(&self) -> (String, Option<(&str, usize)>) {
+        let container = self.container.as_ref();
+        let instance = container.map(|facts| (facts.host.as_str(), facts.process_index));
+        (self.place.to_string(), instance)
+    }
+
     /// Returns its container, if that is in a Kubernetes pod.
     pub(crate) fn pod(&self) -> Option<&ContainerFacts> {
         self.container.as_ref().filter(|facts| facts.is_pod)

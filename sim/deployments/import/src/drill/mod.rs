@@ -20,6 +20,7 @@ use rebound_sim::client::preset;
 use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
 use rebound_sim::scenario::steps::NameList;
 use rebound_sim::scenario::{Plan, escape, truncate};
+use rebound_sim::valkey::{Config, DisklessLoad};
 use rebound_trial::catalogue::{FailoverIntent, StoppedProcesses};
 use rebound_trial::platform::PlatformReport;
 
@@ -33,7 +34,7 @@ pub use error::DrillError;
 pub use guess::{guesses_library, with_prompt_clients};
 pub use screening::{approximate, with_light_load, with_sparse_load};
 use servers::{DrillServers, ServerSections};
-pub use servers::{ServerFact, ServerFacts, ServerTraits};
+pub use servers::{REINTRODUCE_NODES, ServerFact, ServerFacts, ServerTraits};
 use steps::{DrillParameters, DrillTimeline, seconds};
 pub use steps::{SERVICE, START};
 
@@ -130,6 +131,9 @@ pub fn build(
         .map_err(|error| error.to_string())?;
     let (restarting, running_values) = servers.with_next_start(&plan, drill, options)?;
     let mut scenario = ScenarioDraft::of(&restarting);
+    if !options.overrides_key("dataset-load") {
+        skip_missing_files(&mut scenario, &restarting);
+    }
 
     check_reboot_period(deployment, &plan, drill, options, notes);
     servers.check_container_probes(&plan, drill, notes);
@@ -415,6 +419,25 @@ fn add_disk_times(
         DISK_RATE / 1_000
     );
     notes.assume_within(AssumedSubject::DiskSpeed, other_speeds, text);
+}
+
+/// Lets the servers of `plan` that have no file restart without loading one. Even a replica that saves
+/// nothing keeps the snapshot of its full resync, unless it loads that from the socket.
+fn skip_missing_files(scenario: &mut ScenarioDraft, plan: &Plan) {
+    for (index, node) in plan.nodes.iter().enumerate() {
+        let config = &node.config;
+        let has_snapshot =
+            node.replica_of.is_some() && config.repl_diskless_load == DisklessLoad::Disabled;
+        if saves_nothing(config) && !has_snapshot && config.dataset_load > Duration::ZERO {
+            scenario.set_node_setting(index, "dataset-load", Duration::ZERO);
+        }
+    }
+}
+
+/// Returns whether a server has neither an AOF nor save points.
+fn saves_nothing(config: &Config) -> bool {
+    let mut points = config.save.iter();
+    !config.has_append_only_file() && points.any(|points| points.to_string().is_empty())
 }
 
 /// Adds the steps, and the phases and pace that fit them.

@@ -16,7 +16,7 @@ use crate::deployment::ImportedDeployment;
 use crate::drill::rollout;
 use crate::drill::servers::ZONES;
 use crate::options::{DeploymentMode, ImportOptions};
-use crate::process::ContainerFacts;
+use crate::process::{ContainerFacts, RestartPolicy};
 
 /// The second at which a drill starts. Clients, replicas and Sentinels have connected by then.
 pub const START: u64 = 10;
@@ -143,7 +143,12 @@ pub fn timeline(
         has_one_host: parameters.has_one_host,
         fault_length: Duration::secs(failover + OVERRUN),
         downtime: returns.then_some(Duration::secs(failover + OVERRUN)),
-        restart_policy: container.map(|facts| facts.restart).unwrap_or_default(),
+        restart_policy: match container.map(|facts| facts.restart) {
+            Some(RestartPolicy::ByHand) if parameters.options.adds_restart_policy => {
+                RestartPolicy::AT_ONCE
+            }
+            stated => stated.unwrap_or_default(),
+        },
         name: (moves_service || has_endpoint).then_some(SERVICE),
         has_operator: has_endpoint,
         rollout,

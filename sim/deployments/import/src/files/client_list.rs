@@ -11,6 +11,8 @@ pub struct ClientList {
     /// The number of connections by library.
     pub libraries: BTreeMap<ReportedLibrary, u32>,
     pub has_sentinels: bool,
+    /// True if a connection belongs to another ACL user than the default one.
+    pub has_named_users: bool,
     /// The name of its server, if a prompt shows it.
     pub server: Option<String>,
 }
@@ -35,6 +37,9 @@ impl ClientList {
                     .unwrap_or_default()
             };
             list.server = line.place.server.as_deref().map(str::to_owned);
+            // The account with which the list was requested says nothing about the applications.
+            let is_own = is_listed(field("cmd="), "client client|list");
+            list.has_named_users |= !is_own && !matches!(field("user="), "" | "default");
 
             // A health check opens a connection each time, names no library, and touches no data.
             let is_health_check = field("lib-name=").is_empty()
@@ -45,10 +50,7 @@ impl ClientList {
 
             if is_listed(field("name="), "sentinel-*-cmd sentinel-*-pubsub") {
                 list.has_sentinels = true;
-            } else if !field("flags=").contains(['S', 'M', 'O'])
-                && !is_listed(field("cmd="), "client client|list")
-                && !is_health_check
-            {
+            } else if !field("flags=").contains(['S', 'M', 'O']) && !is_own && !is_health_check {
                 let library = ReportedLibrary::parse(field("lib-name="), field("lib-ver="));
                 let count = list.libraries.entry(library).or_default();
                 *count = count.saturating_add(field("count=").parse().unwrap_or(1).max(1));
@@ -64,6 +66,10 @@ impl fmt::Display for ClientList {
         f.write_str("id=0 addr= cmd=client|list")?;
         if self.has_sentinels {
             f.write_str("\nid=0 addr= name=sentinel-0-cmd")?;
+        }
+
+        if self.has_named_users {
+            f.write_str("\nid=0 addr= flags=O user=named")?;
         }
 
         for (library, count) in &self.libraries {

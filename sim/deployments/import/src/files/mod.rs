@@ -42,6 +42,8 @@ pub struct InitInputs {
     pub texts: GivenTexts,
     /// The processes as the files declare them, without the settings of replies.
     pub declared: Vec<ProcessConfig>,
+    /// The passwords of the settings that those of running processes have replaced.
+    pub(crate) replaced_passwords: Vec<String>,
     pub pods: Vec<PodSpec>,
     /// The other containers, until all servers are known.
     other_services: Vec<OtherService>,

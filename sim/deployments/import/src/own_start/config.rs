@@ -4,15 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 use itertools::Itertools;
-use rebound_sim::real::own_start::ACCOUNT;
+use rebound_sim::real::own_start::{ACCOUNT, OwnRole};
 use rebound_sim::scenario::{quote_config_word, setting_name, sha256};
 use rebound_trial::fitness::KnownSetting;
 
 use super::StartObstacle;
-use super::machines::{Machines, primary_in};
+use super::machines::Machines;
 use super::members::Member;
 use crate::directive::{ConfigDirective, MASK};
-use crate::network::is_loopback;
+use crate::network::{is_host_name, is_loopback, primary_in};
 use crate::notes::ImportNotes;
 use crate::source::is_listed;
 use crate::template::{find_placeholder, host_of};
@@ -21,16 +21,18 @@ use crate::template::{find_placeholder, host_of};
 /// dot belongs to a module.
 const OUTSIDE: &str = "dir cluster-config-file *logfile pidfile unixsocket* daemonize supervised \
     syslog-* loglevel log-format log-timestamp-format *proc-title* *cpulist oom-score-adj* \
-    disable-thp locale-collate watchdog-period socket-mark-id *mptcp rdma-* tls-* io-threads* \
+    disable-thp locale-collate watchdog-period socket-mark-id *mptcp rdma-* *tls-* io-threads* \
     jemalloc-bg-thread crash-memcheck-enabled *-script loadmodule *.*";
 
 /// The commands with which Rebound checks a server.
-const NEEDED_COMMANDS: [&str; 4] = ["AUTH", "CLUSTER", "INFO", "SET"];
+const NEEDED_COMMANDS: [&str; 5] = ["AUTH", "CLUSTER", "EXISTS", "INFO", "SET"];
 
 /// The files of all processes, which must agree on their passwords.
 pub(super) struct ConfigWriter<'a> {
     machines: &'a Machines,
     service: &'a str,
+    /// True if a file is the template of several processes, and so may be an excerpt.
+    has_copies: bool,
     notes: ImportNotes,
     /// The hashes of the passwords so far. A password's position decides its replacement.
     hashes: Vec<String>,
@@ -67,10 +69,16 @@ impl Member<'_> {
 }
 
 impl<'a> ConfigWriter<'a> {
-    pub(super) fn new(machines: &'a Machines, service: &'a str, notes: &ImportNotes) -> Self {
+    pub(super) fn new(
+        machines: &'a Machines,
+        service: &'a str,
+        has_copies: bool,
+        notes: &ImportNotes,
+    ) -> Self {
         ConfigWriter {
             machines,
             service,
+            has_copies,
             notes: notes.clone(),
             hashes: Vec::new(),
             replaced: BTreeSet::new(),
@@ -82,11 +90,7 @@ impl<'a> ConfigWriter<'a> {
         member: &Member<'_>,
         machine: Ipv4Addr,
     ) -> Result<String, StartObstacle> {
-        let mut lines = Vec::new();
-        // The images have another default than the packages.
-        if member.container().is_some() {
-            lines.push("protected-mode no".to_owned());
-        }
+        let mut lines = self.defaults(member);
 
         let foreign = self.foreign_services(member);
         for directive in member.settings.directives.iter() {
@@ -95,6 +99,12 @@ impl<'a> ConfigWriter<'a> {
             if directive.is("sentinel") && subject.is_some_and(|name| foreign.contains(name)) {
                 self.replaced
                     .insert("the primaries that have no file".to_owned());
+                continue;
+            }
+
+            if !member.takes(&name) {
+                self.replaced
+                    .insert("the addresses and identities in copies of a file".to_owned());
                 continue;
             }
 
@@ -126,8 +136,48 @@ impl<'a> ConfigWriter<'a> {
             lines.push(format!("{} {}", directive.name, words.format(" ")));
         }
 
+        // The simulation has no certificates, so the port for TLS takes plain connections.
+        lines.push(format!("port {}", member.port()));
+        if member.tls_port().is_some() && member.settings.is_cluster() {
+            let announced = member.number("cluster-announce-tls-port");
+            let port = announced.or(member.number("cluster-announce-port"));
+            lines.push(format!("cluster-announce-port {}", port.unwrap_or(0)));
+        }
+
         lines.push(format!("user {ACCOUNT} on >{ACCOUNT} ~* &* +@all"));
         Ok(lines.join("\n") + "\n")
+    }
+
+    /// Returns the lines that precede a process's own, which override them.
+    fn defaults(&mut self, member: &Member<'_>) -> Vec<String> {
+        let mut lines = Vec::new();
+        // The images have another default than the packages.
+        if member.container().is_some() {
+            lines.push("protected-mode no".to_owned());
+        }
+        if !self.has_copies {
+            return lines;
+        }
+
+        // The drills assume the same of an excerpt.
+        let mut primaries = member.settings.directives.iter().filter_map(primary_in);
+        let is_sentinel = member.role == OwnRole::Sentinel;
+        let has_host_name = primaries.any(|(host, _)| is_host_name(&host));
+        let is_open = !is_sentinel && member.value("requirepass").is_none();
+        for (name, value, is_needed) in [
+            ("protected-mode", "no", is_open),
+            (
+                "sentinel resolve-hostnames",
+                "yes",
+                is_sentinel && has_host_name,
+            ),
+        ] {
+            if is_needed && member.value(name).is_none() {
+                lines.push(format!("{name} {value}"));
+                self.replaced.insert(format!("the default of {name}"));
+            }
+        }
+        lines
     }
 
     /// Returns the other names that a Sentinel monitors on machines that no input describes.

@@ -13,7 +13,7 @@ use super::StartObstacle;
 use super::members::Member;
 use crate::deployment::topology::find_by_name;
 use crate::directive::ConfigDirective;
-use crate::network::{is_host_name, is_loopback};
+use crate::network::{is_host_name, is_loopback, primary_in};
 use crate::template::host_of;
 
 /// The first of the addresses that are set aside for tests (RFC 2544).
@@ -40,23 +40,6 @@ pub(super) struct Machines {
     /// The reason why a process may be at another address than it is here.
     pub doubt: Option<String>,
     unused: Ipv4Addr,
-}
-
-/// Returns the host and the port of the primary in a `replicaof` or a `sentinel monitor`.
-pub(super) fn primary_in(directive: &ConfigDirective) -> Option<(String, String)> {
-    let value = directive.value();
-    let words = value.split(' ').collect_vec();
-    match words[..] {
-        [host, port] if directive.is("replicaof") && !host.eq_ignore_ascii_case("no") => {
-            Some((host.to_owned(), port.to_owned()))
-        }
-        [word, _, host, port, _]
-            if directive.is("sentinel") && word.eq_ignore_ascii_case("monitor") =>
-        {
-            Some((host.to_owned(), port.to_owned()))
-        }
-        _ => None,
-    }
 }
 
 /// Returns the hosts that other machines could have, without the loopback and wildcard addresses.
@@ -190,7 +173,9 @@ impl Machines {
         let shows_machines =
             !remote_primaries.is_empty() || own_hosts.iter().any(|hosts| !hosts.is_empty());
         let has_distinct_ports = members.iter().map(Member::port).all_unique();
-        if !shows_machines && (!primaries.is_empty() || has_distinct_ports) {
+        let is_local_template = members.iter().any(|member| member.is_copy)
+            && members[0].settings.network.only_loopback("bind").is_some();
+        if !shows_machines && (!primaries.is_empty() || has_distinct_ports || is_local_template) {
             self.is_single = true;
             self.of_members = vec![self.take_unused(); members.len()];
             return;
@@ -225,7 +210,8 @@ impl Machines {
                 Some(host) => self.address_for(host),
                 None => self.take_unused(),
             };
-            has_guessed_server |= host.is_none() && member.role != OwnRole::Sentinel;
+            has_guessed_server |=
+                (host.is_none() || member.is_copy) && member.role != OwnRole::Sentinel;
 
             self.add_names(hosts, address);
             self.of_members.push(address);

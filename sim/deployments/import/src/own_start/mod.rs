@@ -15,12 +15,12 @@ use self::config::ConfigWriter;
 use self::machines::Machines;
 use self::members::{MAX_PROCESSES, Member};
 use crate::deployment::{ImportedDeployment, topology};
+use crate::network::FORWARDING;
 use crate::notes::ImportNotes;
 use crate::options::ImportOptions;
 
-/// The value of `--ignore` for a deployment whose addresses or ports are forwarded.
-pub const FORWARDING: &str = "nat";
-
+/// The first of the ports for copies of a file that share one machine. Their buses lie 10,000 above.
+const FIRST_SPARE_PORT: u16 = 41_000;
 /// The time in which processes find each other, apart from the delay of a first sync.
 const TIME_TO_CONNECT: Duration = Duration::secs(40);
 /// The elections that may fail by chance before one succeeds.
@@ -34,8 +34,6 @@ pub struct StartableDeployment {
     pub replaced: BTreeSet<String>,
     /// A condition that the inputs leave open, and under which a failure would not be the deployment's.
     pub doubt: Option<String>,
-    /// True if a process announces an address or a port, which is how one works behind NAT.
-    pub has_announcements: bool,
 }
 
 /// The reason why a deployment is not started, as a clause after "because".
@@ -49,8 +47,6 @@ pub enum StartObstacle {
     UnknownAddress(String),
     #[error("that needs the command {0}, which they disable")]
     DisabledCommand(&'static str),
-    #[error("they use TLS")]
-    Tls,
     #[error("they have over {MAX_PROCESSES} processes")]
     TooLarge,
     #[error("of --ignore {FORWARDING}")]
@@ -93,17 +89,31 @@ pub fn describe(
     };
 
     let service = &deployment.service.name;
-    let members = members::of_deployment(deployment, &nodes, plan)?;
+    let mut members = members::of_deployment(deployment, &nodes, plan)?;
     let mut machines = Machines::assign(&members, service)?;
     let client = if machines.is_single {
+        let copies = members.iter_mut().filter(|member| member.is_copy);
+        for (copy, port) in copies.zip(FIRST_SPARE_PORT..) {
+            copy.spare_port = Some(port);
+        }
         machines.of_members[0]
     } else {
         machines.take_unused()
     };
 
-    let mut writer = ConfigWriter::new(&machines, service, notes);
-    let mut processes = Vec::new();
+    let has_copies = members.iter().any(|member| member.is_copy);
+    let mut writer = ConfigWriter::new(&machines, service, has_copies, notes);
+    let mut processes: Vec<OwnProcess> = Vec::new();
     for (member, &machine) in members.iter().zip(&machines.of_members) {
+        let mut config = writer.write(member, machine)?;
+        if let OwnRole::Replica(primary) = member.role
+            && member.is_copy
+            && plan.cluster.is_none()
+        {
+            let address = processes[primary].address;
+            config += &format!("replicaof {} {}\n", address.ip(), address.port());
+        }
+
         let bus_port = member
             .value("cluster-port")
             .and_then(|port| port.parse().ok());
@@ -116,7 +126,7 @@ pub fn describe(
             is_announced: member
                 .value("replica-announced")
                 .is_none_or(|value| value != "no"),
-            config: writer.write(member, machine)?,
+            config,
             renamed_commands: member.renamed_commands()?,
         });
     }
@@ -134,12 +144,7 @@ pub fn describe(
         .iter()
         .filter_map(|member| member.number("repl-diskless-sync-delay"));
     let time_to_connect = TIME_TO_CONNECT + Duration::secs(sync_delay.max().unwrap_or(0).min(600));
-    let mut names = members
-        .iter()
-        .flat_map(|member| member.settings.network.names());
     Ok(Some(StartableDeployment {
-        has_announcements: names
-            .any(|name| name.contains("announce-ip") || name.contains("announce-port")),
         replaced: writer.replaced,
         doubt,
         start: OwnStart {

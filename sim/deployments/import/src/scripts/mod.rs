@@ -4,6 +4,7 @@ mod addresses;
 mod passwords;
 mod pods;
 mod scenario;
+mod started;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -14,6 +15,7 @@ use serde_json::json;
 
 use self::passwords::PasswordPlaceholders;
 use self::pods::DrillPod;
+pub use self::started::StartedContainers;
 use crate::deployment::ImportedDeployment;
 use crate::drill::ImportedDrill;
 

@@ -269,6 +269,7 @@ impl FailoverSite<'_> {
             RestartPolicy::Never | RestartPolicy::AfterSeconds(2..) => {
                 Err("contradicts the restart policy")
             }
+            RestartPolicy::ByHand => Err("needs a restart policy"),
             RestartPolicy::Unstated | RestartPolicy::AfterSeconds(_) => {
                 Ok(self.crash(RestartPolicy::AT_ONCE))
             }
@@ -471,7 +472,7 @@ impl FailoverSite<'_> {
         let restart_after = match policy {
             RestartPolicy::Never => None,
             RestartPolicy::AfterSeconds(delay) => Some(Duration::secs(delay.max(1))),
-            RestartPolicy::Unstated => self.downtime,
+            RestartPolicy::Unstated | RestartPolicy::ByHand => self.downtime,
         };
         let crash = |node| kill(node, restart_after);
         let outcome = match restart_after {
@@ -485,7 +486,10 @@ impl FailoverSite<'_> {
         script.steps.splice(1..1, other_crashes);
 
         // A restart policy is part of the deployment, so its delay is a real part of the outage.
-        if policy != RestartPolicy::Unstated {
+        if matches!(
+            policy,
+            RestartPolicy::Never | RestartPolicy::AfterSeconds(_)
+        ) {
             script.intent.arbitrary_length = None;
         }
         script

@@ -1,5 +1,6 @@
 //! The world's interface to real servers.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -32,6 +33,10 @@ impl ServerLauncher for VerifiedBinarySet {
     fn start_own(&self, deployment: &OwnStart) -> Result<OwnStartResult, ServerError> {
         let binary = self.nearest_to_version(deployment.version);
         own_start::run(binary.unwrap_or(&self.default), deployment)
+    }
+
+    fn scripted_settings(&self) -> BTreeMap<String, Vec<String>> {
+        self.lock_scripted_settings().clone()
     }
 
     fn scripts_expose_rdrand(&self) -> bool {

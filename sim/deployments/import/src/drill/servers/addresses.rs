@@ -25,6 +25,10 @@ const IGNORED_NAME: &str = "pod-addresses";
 /// The name at which clients start if pods move.
 const POD_SERVICE: &str = "pod-service";
 
+/// The repair of a cluster whose nodes have all moved.
+pub const REINTRODUCE_NODES: &str = "To repair it, follow \"Reintroduce the nodes of a cluster\" in \
+    docs/operators/procedures.md.";
+
 /// The way in which other processes know a pod.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum PodReference {
@@ -140,8 +144,8 @@ impl DrillServers {
             if all_move && drill.stops() == StoppedProcesses::All && !options.has_scripts {
                 notes.warn(format!(
                     "If all pods are replaced at once, nodes.conf has only their old addresses. \
-                     The cluster then stays down until CLUSTER MEET introduces the new ones. If an \
-                     operator does that, or your pods keep their addresses, pass --ignore {IGNORED_NAME}."
+                     The cluster then stays down. {REINTRODUCE_NODES} If an operator does that, or \
+                     your pods keep their addresses, pass --ignore {IGNORED_NAME}."
                 ));
             }
         }

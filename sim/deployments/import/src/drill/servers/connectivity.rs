@@ -36,27 +36,6 @@ impl PrimaryReference<'_> {
     }
 }
 
-/// Reports a container that announces its own address with a port on which it does not listen, such
-/// as the one that its host publishes. The names of the two settings begin with `prefix`.
-fn check_announced_port(settings: &ImportedSettings, prefix: &str, notes: &mut ImportNotes) {
-    let network = &settings.network;
-    let port = network.get(&format!("{prefix}-port"));
-    let (Some(facts), Some(port)) = (&settings.container, port) else {
-        return;
-    };
-
-    // Another address can be the host's, and a Service can forward to another port.
-    let is_own_address = network
-        .get(&format!("{prefix}-ip"))
-        .is_none_or(|address| facts.has_address(&address.value()));
-    if is_own_address && port.value() != "0" && !network.may_listen_on(&port.value()) {
-        notes.unknown(port.error(
-            "the server announces its container's address with a port on which it does not \
-             listen, but its peers reach it in the drill. Announce its own port.",
-        ));
-    }
-}
-
 impl DrillServers {
     /// Notes the problems of servers that run `version`.
     pub(crate) fn check_connectivity(
@@ -67,7 +46,7 @@ impl DrillServers {
         notes: &mut ImportNotes,
     ) {
         self.check_loopback(deployment, !is_before(version, (7, 0)), notes);
-        self.check_announcements(notes);
+        self.resolve_values(deployment, version, notes);
         // A Sentinel that lists a connected replica monitors the right server, under whichever address.
         if deployment.containers.is_empty() && deployment.service.replica_settings.is_empty() {
             self.check_addresses(deployment, notes);
@@ -196,55 +175,6 @@ impl DrillServers {
         }
     }
 
-    /// Reports announced addresses that would keep Sentinel from finding a server.
-    fn check_announcements(&self, notes: &mut ImportNotes) {
-        let has_sentinels = !self.sentinels.is_empty();
-        let servers = self.nodes.iter().map(|node| &node.settings);
-
-        for settings in servers.clone() {
-            if has_sentinels {
-                check_announced_port(settings, "replica-announce", notes);
-            }
-            if self.mode == DeploymentMode::Cluster {
-                check_announced_port(settings, "cluster-announce", notes);
-            }
-        }
-        for sentinel in &self.sentinels {
-            check_announced_port(&sentinel.settings, "sentinel announce", notes);
-        }
-
-        let announces_address = |settings: &ImportedSettings| {
-            let names = [
-                "replica-announce-ip",
-                "cluster-announce-ip",
-                "sentinel announce-ip",
-            ];
-            names
-                .iter()
-                .any(|name| settings.network.get(name).is_some())
-        };
-        if self.settings().any(announces_address) {
-            notes.assume("Each announced address leads to the process that announces it.");
-        }
-
-        // Nodes without a file of their own have a copy of another's settings.
-        let described = servers.unique_by(|settings| {
-            let host = settings.container.as_ref().map(|facts| facts.host.clone());
-            (settings.place.to_string(), host)
-        });
-        for name in described
-            .filter_map(ImportedSettings::own_name)
-            .duplicates()
-        {
-            if has_sentinels && find_placeholder(&name).is_none() {
-                notes.problem(format!(
-                    "Several servers announce {name}, so Sentinel sees only one. Give each its own \
-                 replica-announce-ip or replica-announce-port."
-                ));
-            }
-        }
-    }
-
     /// Compares the addresses in plain files. Those of a manifest are resolved with its topology.
     fn check_addresses(&self, deployment: &ImportedDeployment, notes: &mut ImportNotes) {
         let Some(first) = self.monitored().next() else {
@@ -273,7 +203,8 @@ impl DrillServers {
             && deployment.primary.as_ref().is_some_and(|primary| {
                 primary.network.get("port").is_some() && !primary.network.may_listen_on(first.port)
             });
-        if has_only_stray_replicas {
+        // A second name that a Sentinel monitors is the likelier mistake, and has its own advice.
+        if has_only_stray_replicas && notes.problems.is_empty() {
             notes.problem(
                 "No replica replicates the address that the Sentinels monitor. Give \
                 replicaof and `sentinel monitor` the same address.",
@@ -363,7 +294,7 @@ impl DrillServers {
         for sentinel in self
             .sentinels
             .iter()
-            .filter(|sentinel| sentinel.shows_credentials)
+            .filter(|sentinel| sentinel.shows_credentials && !sentinel.settings.is_uncertain())
         {
             let settings = &sentinel.settings;
             let network = &settings.network;

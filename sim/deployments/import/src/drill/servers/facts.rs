@@ -1,5 +1,6 @@
 //! The facts about each server that decide its restart, for the operator to confirm.
 
+use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Config, Persistence};
 use rebound_view::short_span;
@@ -9,7 +10,7 @@ use serde::Serialize;
 use super::DrillServers;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::topology::ImportedNode;
-use crate::drill::POD_START;
+use crate::drill::{POD_START, saves_nothing};
 use crate::options::{DeploymentMode, HostPlacement, ImportOptions};
 use crate::process::{RestartPolicy, SecondStart, VolumeLifetime};
 use crate::report::SettingSource;
@@ -129,16 +130,18 @@ impl DrillServers {
 fn return_time(node: &ImportedNode, config: &Config, options: &ImportOptions) -> ServerFact {
     let has_boot = options.overrides_key("boot");
     let boot = if has_boot { config.boot } else { POD_START };
-    let mut time = short_span((boot + config.dataset_load).as_nanos());
+    let load = if saves_nothing(config) && node.replica_of.is_none() {
+        Duration::ZERO
+    } else {
+        config.dataset_load
+    };
+    let mut time = short_span((boot + load).as_nanos());
 
     if let Some(facts) = &node.settings.container {
         if facts.second_start == SecondStart::Exits && !options.has_scripts {
             return ServerFact::new("never", false, "");
         }
-        // Swarm and Kubernetes restart a container by default, but Compose does not.
-        let is_compose = !facts.is_pod && facts.placement == Some(HostPlacement::OneHost);
-        let lacks_policy = is_compose && facts.restart == RestartPolicy::Unstated;
-        if lacks_policy || facts.restart == RestartPolicy::Never {
+        if matches!(facts.restart, RestartPolicy::ByHand | RestartPolicy::Never) {
             time = format!("by hand, {time}");
         }
     }
@@ -186,7 +189,8 @@ fn replacement(node: &ImportedNode, config: &Config, options: &ImportOptions) ->
         _ if config.persistence == Persistence::None => "loses data",
         Some(_) if is_stated => "keeps data",
         Some(facts) if facts.storage != VolumeLifetime::Persistent => "loses data",
-        Some(facts) if facts.has_unnamed_volume => "may lose data",
+        Some(facts) if facts.erased_file.is_some() => "loses data",
+        Some(facts) if facts.has_unnamed_volume || facts.has_host_volume => "may lose data",
         Some(_) | None => "keeps data",
     };
 

@@ -64,13 +64,19 @@ impl DrillServers {
             }
         }
 
-        let has_replies = deployment.servers().any(|server| server.is_observed);
-        let has_users = self.nodes[0].settings.has_server_config("user");
-        if has_replies && deployment.platform.is_none() && !has_users {
+        if deployment.hides_acl_rules() {
             notes.assume(
                 "No ACL rule or renamed command hinders a failover. Replies show neither, so pass \
                  valkey.conf and the output of ACL LIST for yours.",
             );
+
+            let mut lists = deployment.client_lists.iter();
+            if lists.any(|list| list.has_named_users) && !notes.is_ignored("acl") {
+                notes.unknown(
+                    "The connections use ACL users, and each server has its own rules for them. Pass \
+                     each server's ACL LIST, or --ignore acl if the rules are equal.",
+                );
+            }
         }
 
         // `--cli` masks passwords, and a mask matches no hash in an ACL rule. A connected replica

@@ -11,6 +11,7 @@ mod next_start;
 mod position;
 mod proxy;
 mod references;
+mod resolution;
 mod restarts;
 mod roles;
 mod sections;
@@ -35,6 +36,7 @@ use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, FailoverKind, HostPlacement, ImportOptions};
 use crate::process::{ContainerFacts, UpdateStrategy};
 use crate::variation::{AssumedSubject, Variation};
+pub use addresses::REINTRODUCE_NODES;
 pub use facts::{ServerFact, ServerFacts};
 pub(crate) use sections::ServerSections;
 use sections::{
@@ -255,11 +257,14 @@ impl DrillServers {
             }
 
             if restarts::loses_data(node, drill, notes) {
+                let mut containers = node.settings.container.iter();
+                let keeps_identity = containers.any(|facts| facts.keeps_only_identity);
+                let persistence = if keeps_identity { "none" } else { "no-volume" };
                 entry
                     .config
-                    .insert("persistence".to_owned(), "no-volume".into());
+                    .insert("persistence".to_owned(), persistence.into());
                 // This is the first node, the primary that the drill's fault strikes.
-                if entries.is_empty() {
+                if entries.is_empty() && !keeps_identity {
                     self.check_membership(drill, notes);
                 }
             }

@@ -12,7 +12,7 @@ use crate::deployment::topology::ImportedNode;
 use crate::notes::{ImportNotes, RUN_SCRIPTS, UnknownScope, UnreadKind};
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
 use crate::process::{
-    ContainerFacts, SecondStart, SigtermReceiver, UpdateStrategy, VolumeLifetime,
+    ContainerFacts, RestartPolicy, SecondStart, SigtermReceiver, UpdateStrategy, VolumeLifetime,
 };
 
 impl DrillServers {
@@ -139,7 +139,17 @@ impl DrillServers {
                 notes.unread(UnreadKind::Field, place, "readinessProbe");
             }
 
+            if options.adds_restart_policy && facts.restart == RestartPolicy::ByHand {
+                notes.warn_of_first(
+                    &facts.workload,
+                    "has no restart policy, but the drill shows what one would do.",
+                );
+            }
+
             check_second_start(facts, options, notes);
+            if is_node {
+                check_kept_files(facts, drill, notes);
+            }
         }
     }
 }
@@ -178,6 +188,33 @@ fn check_second_start(facts: &ContainerFacts, options: &ImportOptions, notes: &m
                  the first settings. {RUN_SCRIPTS}."
             ),
         );
+    }
+}
+
+/// Reports the files that a server finds again in the drill, but may not find in the deployment.
+fn check_kept_files(facts: &ContainerFacts, drill: FailoverKind, notes: &mut ImportNotes) {
+    let place = &facts.place;
+    let name = &facts.workload;
+
+    if let Some(file) = &facts.erased_file {
+        notes.unknown_in_script_at(
+            "start",
+            place,
+            format!(
+                "a script of {name} removes or overwrites {file} before the server starts, but the \
+                 drill keeps it. Leave the file alone. {RUN_SCRIPTS} to measure the loss."
+            ),
+        );
+    }
+
+    // A crash restarts the container on the same host.
+    let may_move = !drill.properties().is_single_crash();
+    if facts.has_host_volume && may_move && !notes.is_ignored("hostPath") {
+        notes.unknown(format!(
+            "{place}: {name} keeps {} on its host, so a pod that moves to another host starts empty, \
+             or with another pod's files. Use a claim, or pass --ignore hostPath if no pod can move.",
+            facts.directory
+        ));
     }
 }
 
@@ -233,18 +270,20 @@ pub(super) fn loses_data(
         } else {
             &facts.directory
         };
-        let consequence = if settings.is_cluster() {
-            ", outside the cluster"
+        let consequence = if facts.keeps_only_identity {
+            "empty, but still owns its slots"
+        } else if settings.is_cluster() {
+            "afresh, with a new ID, outside the cluster"
         } else {
-            ""
+            "afresh, with a new ID"
         };
         let fix = match &facts.unmounted_claim {
             Some(claim) => format!("Mount the claim {claim}, which no container uses,"),
             None => "Mount one".to_owned(),
         };
         let text = format!(
-            "{} has no persistent volume for its data, so a replacement starts afresh, with a \
-             new ID{consequence}. {fix} at {directory}.",
+            "{} has no persistent volume for its data, so a replacement starts {consequence}. \
+             {fix} at {directory}.",
             facts.workload
         );
 

@@ -135,7 +135,6 @@ pub(crate) fn warnings(plan: &Plan) -> Vec<ImportWarning> {
         .sentinels()
         .map(|id| describe(InstanceId::Sentinel(id)))
         .collect();
-    let nodes = representatives(nodes);
 
     let mut warnings = Vec::new();
     for (login, senders, targets) in [
@@ -144,13 +143,28 @@ pub(crate) fn warnings(plan: &Plan) -> Vec<ImportWarning> {
         (SENTINEL_TO_SENTINEL, &sentinels, &sentinels),
     ] {
         for check in [PeerLogin::check_account, PeerLogin::check_command_names] {
-            let mut pairs = targets
-                .iter()
-                .cartesian_product(senders)
+            let some_senders = representatives(senders);
+            let some_targets = representatives(targets);
+            let mut pairs = (some_targets.iter().copied())
+                .cartesian_product(some_senders.iter().copied())
                 .filter(|(to, from)| to.name != from.name);
             let found = pairs.find_map(|(to, from)| Some((from, to, check(&login, from, to)?)));
             let Some((from, to, mut failure)) = found else {
                 continue;
+            };
+
+            // The same mistake is usually in several files.
+            let fails_alike = |from: &ConfiguredProcess, to: &ConfiguredProcess| {
+                let other = check(&login, from, to);
+                from.name != to.name && other.is_some_and(|other| other.fix == failure.fix)
+            };
+            let is_senders = failure.changes == [login.password_setting];
+            let mut culprits = if is_senders {
+                let fails = |from: &&_| some_targets.iter().any(|to| fails_alike(from, to));
+                senders.iter().filter(fails).collect_vec()
+            } else {
+                let fails = |to: &&_| some_senders.iter().any(|from| fails_alike(from, to));
+                targets.iter().filter(fails).collect_vec()
             };
 
             // One password cannot match several, so changing it would only move the mistake.
@@ -162,6 +176,7 @@ pub(crate) fn warnings(plan: &Plan) -> Vec<ImportWarning> {
                 failure.fix =
                     format!("Give all of them the same requirepass, and set `{setting}` to it");
                 failure.changes = vec!["requirepass", setting];
+                culprits.extend(targets);
             }
 
             let is_primary = plan
@@ -179,17 +194,22 @@ pub(crate) fn warnings(plan: &Plan) -> Vec<ImportWarning> {
             let mut warning = ImportWarning::of_defect(DefectKind::Access, text);
             warning.covered_settings = failure.changes;
             warning.covered_settings.extend(failure.blames);
-            warnings.push(warning.about(&from.name).about(&to.name));
+            warning.subjects = culprits
+                .iter()
+                .map(|process| process.name.clone())
+                .collect();
+            warning.counterpart = Some(if is_senders { &to.name } else { &from.name }.clone());
+            warnings.push(warning);
         }
     }
     warnings
 }
 
 /// Keeps two of the processes with equal settings, because a large cluster has too many pairs.
-fn representatives(processes: Vec<ConfiguredProcess>) -> Vec<ConfiguredProcess> {
-    let mut kept: Vec<ConfiguredProcess> = Vec::new();
+fn representatives(processes: &[ConfiguredProcess]) -> Vec<&ConfiguredProcess> {
+    let mut kept: Vec<&ConfiguredProcess> = Vec::new();
     for process in processes {
-        let is_equal = |other: &&ConfiguredProcess| {
+        let is_equal = |other: &&&ConfiguredProcess| {
             other.lines == process.lines
                 && other.access.required_password == process.access.required_password
         };

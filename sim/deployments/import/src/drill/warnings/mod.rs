@@ -11,6 +11,7 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_view::{count, short_span};
 
+use super::saves_nothing;
 use crate::concern::ImportWarning;
 use crate::defect::DefectKind;
 
@@ -283,13 +284,7 @@ fn of_persistence(
     primary: &NodePlan,
     replicas: &[&NodePlan],
 ) -> Option<ImportWarning> {
-    let config = &primary.config;
-    let never_saves = config
-        .save
-        .as_ref()
-        .is_some_and(|points| points.to_string().is_empty());
-    let has_files = !never_saves || config.appendonly;
-    if has_files || replicas.is_empty() || plan.platform.is_some() {
+    if !saves_nothing(&primary.config) || replicas.is_empty() || plan.platform.is_some() {
         return None;
     }
 

@@ -4,7 +4,7 @@ use rebound_sim::scenario::split_config_line;
 
 use super::bitnami;
 use super::file_text::FileText;
-use super::files::{ContainerFiles, MountKind};
+use super::files::{ContainerFiles, ContainerMount, HOST_PREFIX, MountKind};
 use super::image::names_server;
 use super::shell::{self, ScriptOutcome};
 use super::spec::{ContainerSpec, PodSpec};
@@ -45,6 +45,34 @@ fn shared_origins(paths: &[String], is_in_place: bool, files: &ContainerFiles<'_
     };
     let shared = paths.iter().filter(is_shared);
     shared.map(|path| files.describe(path)).collect()
+}
+
+/// Notes how long the files at `paths` last. The first has the process's identity, and the last its data.
+fn resolve_storage(paths: &[String], facts: &mut ContainerFacts, files: &ContainerFiles<'_>) {
+    let [identity, data] = [&paths[0], &paths[paths.len() - 1]].map(|path| files.resolve(path).0);
+    let [of_identity, of_data] =
+        [identity, data].map(|mount| mount.map_or(facts.storage, |mount| mount.storage));
+
+    facts.keeps_only_identity =
+        of_identity == VolumeLifetime::Persistent && of_data != VolumeLifetime::Persistent;
+    facts.storage = if of_identity == VolumeLifetime::Persistent {
+        of_data
+    } else {
+        of_identity
+    };
+
+    let is_private = |mount: &Option<&ContainerMount>| {
+        mount.is_none_or(|mount| mount.kind == MountKind::Private)
+    };
+    facts.has_unnamed_volume = !facts.is_pod
+        && facts.storage == VolumeLifetime::Persistent
+        && [identity, data].iter().any(is_private);
+    facts.has_host_volume =
+        facts.is_pod && data.is_some_and(|mount| mount.source.starts_with(HOST_PREFIX));
+
+    let mut storages = files.mounts.iter().map(|mount| mount.storage);
+    facts.lacks_any_volume =
+        facts.is_pod && storages.all(|storage| storage != VolumeLifetime::Persistent);
 }
 
 impl ContainerLaunch<'_> {
@@ -328,23 +356,29 @@ impl ContainerLaunch<'_> {
         let place = &self.spec.place;
 
         // `dir` is relative to the directory in which the process starts, and its files to `dir`.
-        // The first of `paths` is the file that holds the process's identity, or else its data.
         let outer = std::mem::replace(&mut files.working_directory, facts.directory.clone());
         facts.directory = files.absolute(&setting("dir", "."));
         files.working_directory.clone_from(&facts.directory);
-        let mut paths = vec![files.absolute(&setting("dbfilename", "dump.rdb"))];
-        if setting("cluster-enabled", "no") == "yes" {
-            paths.insert(
-                0,
-                files.absolute(&setting("cluster-config-file", "nodes.conf")),
-            );
+
+        // The last of `paths` is the file from which the process loads its data, and the first the one
+        // with its identity.
+        let mut paths = Vec::new();
+        let is_cluster = setting("cluster-enabled", "no") == "yes";
+        if is_cluster {
+            paths.push(files.absolute(&setting("cluster-config-file", "nodes.conf")));
+        }
+        paths.push(files.absolute(&setting("dbfilename", "dump.rdb")));
+        if setting("appendonly", "no") == "yes" {
+            let folder = setting("appenddirname", "appendonlydir");
+            let name = setting("appendfilename", "appendonly.aof");
+            paths.push(files.absolute(&format!("{folder}/{name}")));
         }
         files.working_directory = outer;
         if process.is_sentinel {
             paths = facts.config_file.iter().cloned().collect();
         }
 
-        let Some(path) = paths.first() else {
+        let Some(path) = paths.last() else {
             if !facts.is_uncertain {
                 notes.problem_at(
                     place,
@@ -355,30 +389,15 @@ impl ContainerLaunch<'_> {
             return;
         };
 
-        let (mount, _) = files.resolve(path);
-        let origin = files.describe(path);
-        facts.storage = mount.map_or(facts.storage, |mount| mount.storage);
-        facts.has_unnamed_volume = !facts.is_pod
-            && facts.storage == VolumeLifetime::Persistent
-            && mount.is_none_or(|mount| mount.kind == MountKind::Private);
-        let mut storages = files.mounts.iter().map(|mount| mount.storage);
-        facts.lacks_any_volume =
-            facts.is_pod && storages.all(|storage| storage != VolumeLifetime::Persistent);
+        resolve_storage(&paths, facts, files);
         let is_in_place = process.is_sentinel && self.spec.image.rewrites_config_in_place();
-        let is_append_only = setting("appendonly", "no") == "yes";
-
-        let mut written = paths.clone();
-        if is_append_only {
-            let folder = setting("appenddirname", "appendonlydir");
-            let name = setting("appendfilename", "appendonly.aof");
-            written.push(format!("{}/{folder}/{name}", facts.directory));
-        }
-        facts.shared_files = shared_origins(&written, is_in_place, files);
+        facts.shared_files = shared_origins(&paths, is_in_place, files);
 
         if !process.is_sentinel {
-            return self.store_server_state(&paths, is_append_only, facts, files, notes);
+            return self.store_server_state(&paths, is_cluster, facts, files, notes);
         }
 
+        let origin = files.describe(path);
         if files.is_read_only(path) {
             notes.problem_at(
                 place,
@@ -403,14 +422,15 @@ impl ContainerLaunch<'_> {
     fn store_server_state(
         &self,
         paths: &[String],
-        is_append_only: bool,
+        is_cluster: bool,
         facts: &mut ContainerFacts,
         files: &mut ContainerFiles<'_>,
         notes: &mut ImportNotes,
     ) {
         let place = &self.spec.place;
-        let path = &paths[0];
-        if files.is_read_only(path) && !facts.is_uncertain {
+        if let Some(path) = paths.iter().find(|path| files.is_read_only(path))
+            && !facts.is_uncertain
+        {
             notes.unknown(format!(
                 "{place}: {} cannot write {path}, but does so in the drill. Mount a writable \
                  volume there.",
@@ -418,10 +438,20 @@ impl ContainerLaunch<'_> {
             ));
         }
 
-        if is_append_only {
-            files.create_directory(&format!("{}/appendonlydir", facts.directory));
+        // A script may edit `nodes.conf`, but the data must be as the first start has left it.
+        let [identity, data] = [&paths[0], &paths[paths.len() - 1]];
+        let has_identity = !is_cluster || files.read(identity).is_some();
+        let has_data = files
+            .read(data)
+            .is_some_and(|text| text.concat() == UNKNOWN_OUTPUT);
+        if !has_data {
+            facts.erased_file = Some(data.clone());
+        } else if !has_identity {
+            facts.erased_file = Some(identity.clone());
         }
+
         for path in paths {
+            files.create_directory(&format!("{path}/.."));
             files.write(path, FileText::new(place, UNKNOWN_OUTPUT));
         }
 

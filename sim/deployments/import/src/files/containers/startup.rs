@@ -113,6 +113,10 @@ impl InitInputs {
         };
         for (index, start) in first.iter().enumerate() {
             for (number, mut process) in start.processes.iter().cloned().enumerate() {
+                // No file exists before the first start.
+                if let Some(facts) = &mut process.container {
+                    facts.erased_file = None;
+                }
                 if is_certain(&first, index) {
                     let has_more_requests =
                         second[index].outcome.requests.len() > start.outcome.requests.len();
@@ -368,9 +372,11 @@ fn compare_starts(first: &mut ProcessConfig, second: Option<&ProcessConfig>, is_
     };
     if let Some(facts) = &mut first.container {
         facts.second_start = result;
-        facts.resets_config = second
-            .and_then(|second| second.container.as_ref())
-            .is_some_and(|later| later.has_fresh_config);
+        let later = second.and_then(|second| second.container.as_ref());
+        facts.resets_config = later.is_some_and(|later| later.has_fresh_config);
+        if is_certain && facts.storage == VolumeLifetime::Persistent {
+            facts.erased_file = later.and_then(|later| later.erased_file.clone());
+        }
 
         for directive in &mut first.directives {
             if facts.resets_config && directive.source == Some(SettingSource::WritableFile) {

@@ -1,11 +1,11 @@
 //! Finding and identifying server binaries.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, Once, OnceLock, PoisonError};
 use std::time::SystemTime;
 
 use rebound_engine::{Duration, Time};
@@ -283,6 +283,8 @@ pub(crate) struct VerifiedBinarySet {
     shown_warnings: Arc<Mutex<BTreeSet<String>>>,
     /// True once a script has run on a processor that cannot hide `RDRAND`.
     pub(crate) scripts_expose_rdrand: Arc<AtomicBool>,
+    /// The lines with which a script first executed each server, by the server's name.
+    scripted_settings: Arc<Mutex<BTreeMap<String, Vec<String>>>>,
     pub(super) scripts: Vec<NodeScript>,
     pub(crate) script_folder: Option<Arc<ScriptFolder>>,
     script_variable_options: Vec<String>,
@@ -327,6 +329,7 @@ impl VerifiedBinarySet {
             warned: Arc::new(Once::new()),
             shown_warnings: Arc::default(),
             scripts_expose_rdrand: Arc::default(),
+            scripted_settings: Arc::default(),
             scripts: selection.scripts,
             script_folder: selection.script_folder,
             script_variable_options: selection.script_variable_options,
@@ -365,6 +368,11 @@ impl VerifiedBinarySet {
     /// Shows a warning, unless a run of these binaries has already shown one.
     pub(crate) fn warn_once(&self, text: &str) {
         self.warned.call_once(|| (self.warn)(text));
+    }
+
+    pub(crate) fn lock_scripted_settings(&self) -> MutexGuard<'_, BTreeMap<String, Vec<String>>> {
+        let settings = self.scripted_settings.lock();
+        settings.unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Shows a warning, unless a run of these binaries has already shown the same one.

@@ -102,19 +102,21 @@ impl Network<'_> {
         for node in self.servers().into_iter().take(2) {
             let map = self.ask(node, &["CLUSTER", "SLOTS"])?;
             for range in map.items().unwrap_or_default() {
-                self.check_range(node, range.items().unwrap_or_default())?;
+                self.check_range(node, range.items().unwrap_or_default(), &["SET", "1"])?;
             }
         }
         Ok(())
     }
 
-    /// Follows one entry of the `CLUSTER SLOTS` of `source` to each of its nodes.
-    fn check_range(&mut self, source: usize, range: &[Resp]) -> Result<(), Halt> {
+    /// Follows one entry of the `CLUSTER SLOTS` of `source` to each of its nodes, and sends their primary
+    /// `request` with a key after its first word.
+    fn check_range(&mut self, source: usize, range: &[Resp], request: &[&str]) -> Result<(), Halt> {
         let [first, last, members @ ..] = range else {
             return Ok(());
         };
         let slot = |bound: &Resp| bound.to_integer().unwrap_or(0);
         let key = key_between(slot(first), slot(last));
+        let request = [&request[..1], &[key.as_str()], &request[1..]].concat();
         let giver = format!("CLUSTER SLOTS of {}", self.name(source));
 
         for (rank, member) in members.iter().enumerate() {
@@ -136,18 +138,37 @@ impl Network<'_> {
                 )));
             }
             if rank == 0 {
-                self.ask_at(&giver, (&host, port), &["SET", &key, "1"])?;
+                self.ask_at(&giver, (&host, port), &request)?;
             }
         }
         Ok(())
     }
 
-    /// Requires that a replica of the first node has become a primary.
+    /// Follows another primary's entry for the first slot. The `successor` may still refuse writes for
+    /// want of a replica.
+    fn check_successor(&mut self, successor: usize) -> Result<(), Halt> {
+        let primaries = self.with_role(|role| role == OwnRole::Primary);
+        let source = primaries.get(1).copied().unwrap_or(successor);
+
+        let map = self.ask(source, &["CLUSTER", "SLOTS"])?;
+        let ranges = map.items().unwrap_or_default().iter();
+        let mut ranges = ranges.filter_map(Resp::items);
+        let first = ranges.find(|range| range.first().and_then(Resp::to_integer) == Some(0_u16));
+        match first.and_then(|range| range.get(..3)) {
+            Some(owner) => self.check_range(source, owner, &["EXISTS"]),
+            None => Err(Halt::unwell(format!(
+                "CLUSTER SLOTS of {} lacks slot 0.",
+                self.name(source)
+            ))),
+        }
+    }
+
+    /// Requires that a replica of the first node has become a primary, and that a client finds it.
     pub(super) fn check_promoted(&mut self) -> Result<(), Halt> {
         let replicas = self.with_role(|role| role == OwnRole::Replica(0));
         for &replica in &replicas {
             if self.is_primary(replica)? {
-                return Ok(());
+                return self.check_successor(replica);
             }
         }
 

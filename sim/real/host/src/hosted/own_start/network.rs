@@ -15,7 +15,8 @@ use super::process::Process;
 use crate::hosted::launch::binary::VerifiedServerBinary;
 use crate::hosted::launch::run_files::create_directory;
 
-const LATENCY: Duration = Duration::millis(1);
+/// A replica that cannot log in dials again at once, so a faster network would multiply its work.
+const LATENCY: Duration = Duration::millis(5);
 /// The time that an iteration of an event loop takes at least.
 const TURN: Duration = Duration::micros(20);
 /// The bound on the work of processes that reconnect without a pause.

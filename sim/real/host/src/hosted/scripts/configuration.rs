@@ -61,6 +61,8 @@ pub(super) struct ScriptedConfiguration {
     /// The path of the configuration file.
     pub(super) file: Option<String>,
     pub(super) settings: Vec<ServerSetting>,
+    /// Every line, also of the settings that are left out.
+    pub(super) lines: Vec<String>,
     pub(super) port: Option<u16>,
     /// True for a container, whose settings replace the scenario's.
     is_complete: bool,
@@ -197,6 +199,7 @@ impl ScriptedConfiguration {
         let values: Vec<String> = values.iter().map(|word| quote_config_word(word)).collect();
         let value = values.join(" ");
         let current_name = setting_name(&name);
+        self.lines.push(format!("{name} {value}"));
 
         let is_refused =
             server_config_refusal(&name, &value).is_some() && !TOPOLOGY.contains(&&*current_name);

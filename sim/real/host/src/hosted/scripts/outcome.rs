@@ -248,6 +248,11 @@ impl NodeScriptRunner {
 ));
         }
 
+        let name = host.servers[host.index].name.clone();
+        let mut recorded = host.servers.binaries.lock_scripted_settings();
+        recorded.entry(name).or_insert(configuration.lines.clone());
+        drop(recorded);
+
         let volume = host.servers.directory_of(host.index);
         let server = &mut host.servers[host.index];
         let text = if self.pods.is_empty() {

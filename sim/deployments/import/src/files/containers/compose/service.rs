@@ -300,6 +300,8 @@ impl<'m> ComposeService<'m> {
                 ));
                 RestartPolicy::Unstated
             }
+            // Swarm restarts a container by default, but Compose does not.
+            Some(_) | None if self.project.has_one_host => RestartPolicy::ByHand,
             Some(_) | None => RestartPolicy::Unstated,
         }
     }

@@ -1,5 +1,6 @@
 //! Reader of Kubernetes objects.
 
+mod affinity;
 mod container;
 mod documents;
 mod network_policy;
@@ -176,6 +177,7 @@ pub fn read(
         }
     }
 
+    affinity::place_pods(&mut found.processes);
     if !servers.is_empty() {
         let of_single_pods = found.pods.iter().flat_map(|pod| &pod.facts.aliases);
         used_services.extend(of_single_pods.map(String::as_str));

@@ -3,14 +3,13 @@
 use itertools::Itertools;
 
 use super::container::ContainerReader;
-use super::{DEFAULT_GRACE, ObjectIndex, report_object};
+use super::{DEFAULT_GRACE, ObjectIndex, affinity, report_object};
 use crate::files::InitInputs;
 use crate::files::containers::external::ExternalFiles;
 use crate::files::containers::field::{ManifestField, parse_count};
 use crate::files::containers::image::ContainerImage;
 use crate::files::containers::spec::{PodAlias, PodSpec};
 use crate::notes::{ImportNotes, UnknownScope, UnreadKind};
-use crate::options::HostPlacement;
 use crate::process::{ContainerFacts, PodReadiness, RestartPolicy, UpdateStrategy, VolumeLifetime};
 use crate::source::is_listed;
 
@@ -234,6 +233,7 @@ impl<'m> KubernetesWorkload<'m> {
             .text()
             .filter(|service| !service.is_empty());
 
+        let labels = self.template.at("metadata.labels").fields();
         let is_parallel = self.object.text_at("spec.podManagementPolicy") == "Parallel";
         let min_ready = self
             .object
@@ -271,10 +271,10 @@ impl<'m> KubernetesWorkload<'m> {
                     min_ready,
                     ..PodReadiness::default()
                 },
-                placement: spec
-                    .at("affinity.podAntiAffinity")
-                    .has("requiredDuringSchedulingIgnoredDuringExecution")
-                    .then_some(HostPlacement::SeparateHosts),
+                labels: labels
+                    .filter_map(|(key, value)| Some((key.to_owned(), value.text()?.to_owned())))
+                    .collect(),
+                avoided: affinity::avoided_pods(spec, self.namespace()),
                 grace,
                 ..ContainerFacts::default()
             },
