@@ -12,7 +12,7 @@ use rebound_cli::output::Output;
 use rebound_cli::render::ci::CiReport;
 use rebound_drill::baseline::{DrillBaseline, label_defects};
 use rebound_drill::fixes::ReportSearch;
-use rebound_drill::own_start::FileStart;
+use rebound_drill::own_start::{FileStart, FileStartResult};
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::risk::DrillRisk;
@@ -173,6 +173,19 @@ impl Arguments {
 
         report.start =
             out.with_spinner("starting the files", || FileStart::run(rehearsal, prepared));
+
+        // Real servers that cannot log in to each other take minutes to show it again in every drill.
+        let without_installed = Rehearsal {
+            installed: OnceLock::from(None),
+            ..*rehearsal
+        };
+        let mut starts = report.start.iter();
+        let has_failed = starts.any(|start| start.result == FileStartResult::Failed);
+        let rehearsal = if has_failed {
+            &without_installed
+        } else {
+            rehearsal
+        };
 
         let resume = self.resume.as_deref();
         let (mut drills, mut ended) = progress::drills(out, |listener| {
