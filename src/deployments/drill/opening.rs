@@ -48,8 +48,9 @@ impl InitReport {
             (0, _) => format!("{deployment}. No drill could run, and the inputs show {risks}."),
             (_, 0) => format!("{deployment}. {} found {risks}.", count(ran, "drill")),
             (_, _) => format!(
-                "{deployment}. {} found {risks}, but {open} had no firm answer.",
+                "{deployment}. {} found {risks}, but {} had no firm answer.",
                 count(ran, "drill"),
+                count(open, "drill"),
             ),
         }
     }

@@ -103,10 +103,9 @@ fn run_drill(
         row.find_outage_avoidable(settings);
     }
 
+    row.worse_case = worse_case::find(&row, rehearsal)?;
     let mut row = libraries::doubt_pass(row, rehearsal, run)?;
     turns::add_deciding_primaries(&mut row, rehearsal)?;
-
-    row.worse_case = worse_case::find(&row, rehearsal)?;
 
     if let Some((_, trial)) = blocked.first()
         && let Some(why) = trial.obstacle()

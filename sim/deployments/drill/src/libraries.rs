@@ -26,7 +26,8 @@ pub(crate) fn doubt_pass(
     let has_limits = settings.limits.is_given();
     // Without a limit, only a client that never recovers fails a row, as when its server falls silent.
     let is_silent = row.failover.stops().is_host_loss() || row.failover == FailoverKind::SplitBrain;
-    let is_tried = has_limits || (is_silent && settings.varies_assumptions);
+    let is_tried =
+        has_limits || (is_silent && settings.varies_assumptions && row.worse_case.is_none());
     if !is_tried || row.result() > Some(TrialResult::Harm) {
         return Ok(row);
     }

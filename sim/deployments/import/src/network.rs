@@ -56,6 +56,18 @@ impl NetworkSettings {
         !is_loopback(host) && addresses.any(|own| own.eq_ignore_ascii_case(host))
     }
 
+    /// Returns the addresses in `bind` that belong to one machine only.
+    pub(crate) fn bound_addresses(&self) -> Vec<String> {
+        let bind = self.get("bind").map(ConfigDirective::value);
+        let words = bind.iter().flat_map(|value| value.split_whitespace());
+        let addresses =
+            words.filter_map(|word| word.trim_start_matches('-').parse::<IpAddr>().ok());
+        addresses
+            .filter(|address| !address.is_loopback() && !address.is_unspecified())
+            .map(|address| address.to_string())
+            .collect()
+    }
+
     pub(crate) fn is_from_reply(&self, name: &str) -> bool {
         let directive = self.0.get(&setting_name(name));
         directive.is_some_and(|directive| directive.source.is_none())

@@ -352,3 +352,37 @@ fn a_lost_majority_is_followed_through_its_retries_and_fails_only_by_a_limit() {
         1
     );
 }
+
+#[test]
+fn servers_that_bind_one_address_or_differ_only_in_their_ports_share_a_host() {
+    for (bind, is_shared) in [
+        ("bind 10.0.0.NODE", false),
+        ("bind 10.0.0.9", true),
+        ("", true),
+    ] {
+        let lab = Lab::empty();
+        for node in 1..=6 {
+            let text = format!("cluster-enabled yes\nport 700NODE\n{bind}\n");
+            lab.write(
+                &format!("{node}.conf"),
+                &text.replace("NODE", &node.to_string()),
+            );
+        }
+
+        let host = &super::init(&lab, "*.conf")["servers"][0]["host"]["value"];
+        assert_eq!(host != "own", is_shared, "{bind}: {host}");
+    }
+}
+
+#[test]
+fn a_second_file_without_replicaof_is_not_merged_in_silence() {
+    let lab = Lab::empty();
+    lab.write("first.conf", "port 6379\n");
+    lab.write("second.conf", "port 6380\n");
+
+    let text = warnings(&super::init(&lab, "first.conf second.conf"));
+    assert!(
+        text.contains("second.conf overrides an earlier file: port"),
+        "{text}"
+    );
+}

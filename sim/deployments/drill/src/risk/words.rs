@@ -18,7 +18,7 @@ impl RiskExample<'_> {
         let subject = self.row.failover.properties().subject;
         let predicate = match self.kind {
             RiskKind::Misconfigured => return MISCONFIGURED.to_owned(),
-            RiskKind::OldDataLost => self.old_data().to_owned(),
+            RiskKind::OldDataLost => self.old_data(plan),
             // A figure would describe a path that no input shows.
             RiskKind::RecentWritesLost if self.has_guessed_path(plan) => {
                 "can lose writes".to_owned()
@@ -38,14 +38,22 @@ impl RiskExample<'_> {
         format!("{subject} {predicate}.")
     }
 
-    fn old_data(&self) -> &'static str {
+    fn old_data(&self, plan: &Plan) -> String {
         let Some(RiskCause::Restart { source, .. }) = self.cause else {
-            return "loses old data";
+            return "loses old data".to_owned();
+        };
+
+        let is_one_shard =
+            plan.cluster.is_some() && self.row.failover.properties().is_single_crash();
+        let data = if is_one_shard {
+            "its shard's data"
+        } else {
+            "all data"
         };
         match source {
-            RestartSource::NoVolume | RestartSource::NothingSaved => "erases all data",
-            RestartSource::Snapshot => "erases all data since the last snapshot",
-            RestartSource::AppendOnlyFile => "loses old data",
+            RestartSource::NoVolume | RestartSource::NothingSaved => format!("erases {data}"),
+            RestartSource::Snapshot => format!("erases {data} since the last snapshot"),
+            RestartSource::AppendOnlyFile => "loses old data".to_owned(),
         }
     }
 

@@ -10,6 +10,7 @@ pub(crate) mod topology;
 
 use std::cmp::Reverse;
 
+use itertools::Itertools;
 use rebound_sim::client::preset;
 use rebound_sim::scenario::{ManagedService, is_sentinel_setting, setting_name};
 use rebound_trial::platform::PlatformProfile;
@@ -156,7 +157,20 @@ impl ImportedDeployment {
                 .filter(|member| settings.is_observed || !member.is_observed)
                 .chain([self.primary.get_or_insert_default()])
             {
-                let names = earlier.overlay(&settings).join(", ");
+                let is_elsewhere = |name: &&str| {
+                    let [old, new] = [&*earlier, &settings].map(|own| own.network.get(name));
+                    old.zip(new)
+                        .is_some_and(|(old, new)| old.value() != new.value())
+                };
+                let moved = ["port", "bind"]
+                    .into_iter()
+                    .filter(is_elsewhere)
+                    .collect_vec();
+                let changed = earlier.overlay(&settings);
+                let names = moved
+                    .into_iter()
+                    .chain(changed.iter().map(String::as_str))
+                    .join(", ");
                 // A reply shows what runs now, whereas two files may be those of two servers.
                 if names.is_empty() || settings.is_observed {
                     continue;

@@ -1,13 +1,15 @@
 //! Finds the processes that fail together, because they share a pod or an address.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use itertools::Itertools;
 
 use super::{DrillServers, ServerSections, ZONES};
+use crate::deployment::topology::ImportedNode;
 use crate::network::is_loopback;
 use crate::notes::ImportNotes;
-use crate::options::HostPlacement;
+use crate::options::{DeploymentMode, HostPlacement};
 use crate::variation::{AssumedSubject, RangeEnd, Variation};
 
 /// A host name with the default port has no suffix.
@@ -95,6 +97,7 @@ impl DrillServers {
 
         let has_separate_hosts = self.placement == Some(HostPlacement::SeparateHosts);
         let mut seen_containers = Vec::new();
+        let mut seen_files = BTreeSet::new();
         let mut machines = Vec::new();
         for (index, settings) in self.settings().enumerate() {
             let machine = if let Some(facts) = &settings.container {
@@ -115,7 +118,20 @@ impl DrillServers {
             } else {
                 hosts.get(index).copied().filter(|host| !is_loopback(host))
             };
-            machines.push(machine.map(str::to_owned));
+
+            // A process's own `bind` says more than the name that the drill has invented for it.
+            let is_own = !settings.is_assumed && seen_files.insert(settings.identity());
+            let bound = settings
+                .network
+                .bound_addresses()
+                .into_iter()
+                .exactly_one()
+                .ok();
+            let is_named = index < self.nodes.len()
+                && host_in(&self.nodes[index].name).parse::<IpAddr>().is_ok();
+            let is_plain = settings.container.is_none() && !has_separate_hosts;
+            let bound = bound.filter(|_| is_own && is_plain && !is_named);
+            machines.push(bound.or(machine.map(str::to_owned)));
         }
         machines
     }
@@ -127,7 +143,25 @@ impl DrillServers {
         }
 
         let hosts = self.nodes.iter().map(|node| host_in(&node.name));
-        are_on_one_host(&hosts.collect_vec()).then_some(HostPlacement::OneHost)
+        let has_one_host = are_on_one_host(&hosts.collect_vec()) || self.differ_only_in_ports();
+        has_one_host.then_some(HostPlacement::OneHost)
+    }
+
+    /// Returns whether each node of a cluster has a file with a port of its own, and no input has an
+    /// address. The nodes of separate hosts need no such ports.
+    fn differ_only_in_ports(&self) -> bool {
+        let lacks_address = |node: &ImportedNode| {
+            let network = &node.settings.network;
+            let is_named = host_in(&node.name).parse::<IpAddr>().is_ok();
+            !is_named
+                && network.bound_addresses().is_empty()
+                && network.get("cluster-announce-ip").is_none()
+        };
+        let mut ports = self.nodes.iter().map(|node| node.settings.port());
+        self.mode == DeploymentMode::Cluster
+            && self.nodes.len() > 1
+            && ports.all_unique()
+            && self.nodes.iter().all(lacks_address)
     }
 
     pub(crate) fn has_one_host(&self) -> bool {
@@ -153,7 +187,7 @@ impl DrillServers {
         match (self.placement, self.declared_placement()) {
             (None, Some(HostPlacement::OneHost)) if !has_containers => assume(
                 HostPlacement::SeparateHosts,
-                "The primary has a loopback address, so all processes are on one host (--placement).",
+                "The servers differ only in their ports, so all processes are on one host (--placement).",
             ),
             (None, Some(HostPlacement::OneHost)) => assume(
                 HostPlacement::SeparateHosts,

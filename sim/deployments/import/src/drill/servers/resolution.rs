@@ -63,25 +63,13 @@ impl DescribedProcess<'_> {
         }
     }
 
-    /// Returns the addresses in its `bind` that belong to one machine only.
-    fn bound_addresses(&self) -> Vec<String> {
-        let bind = self.line("bind").map(ConfigDirective::value);
-        let words = bind.iter().flat_map(|value| value.split_whitespace());
-        let addresses =
-            words.filter_map(|word| word.trim_start_matches('-').parse::<IpAddr>().ok());
-        addresses
-            .filter(|address| !address.is_loopback() && !address.is_unspecified())
-            .map(|address| address.to_string())
-            .collect()
-    }
-
     /// Returns the address and port by which its peers know it, if its settings show them.
     fn endpoint(&self) -> Option<String> {
         let host = match self.line(&format!("{}-ip", self.prefix)) {
             Some(_) => self.announced("ip")?.value(),
             // Containers on separate networks can have the same address.
             None if self.settings.container.is_some() => return None,
-            None => self.bound_addresses().into_iter().next()?,
+            None => self.settings.network.bound_addresses().into_iter().next()?,
         };
         let port = match self.line(&format!("{}-port", self.prefix)) {
             Some(line) if line.value() != "0" => self.announced("port")?.value(),
@@ -173,7 +161,12 @@ impl DescribedProcess<'_> {
 
         // An address with a leading `-` may be missing.
         let is_required = |address: &String| line.arguments.contains(address);
-        let mut bound = self.bound_addresses().into_iter().filter(is_required);
+        let mut bound = self
+            .settings
+            .network
+            .bound_addresses()
+            .into_iter()
+            .filter(is_required);
         let Some(address) = bound.find(|address| !fixed.contains(&address)) else {
             return;
         };
@@ -221,7 +214,7 @@ impl DescribedProcess<'_> {
 
         let value = line.value();
         let is_local = value.split_whitespace().next().is_some_and(is_loopback);
-        if is_local && !self.bound_addresses().is_empty() {
+        if is_local && !self.settings.network.bound_addresses().is_empty() {
             let text = format!(
                 "This Sentinel connects from the first address of `{name}`, a loopback address, so \
                  it reaches no other machine. Put the machine's address there."
@@ -237,7 +230,7 @@ impl DescribedProcess<'_> {
             .is_some_and(|ports| port.parse().is_ok_and(|port| ports.contains(&port)));
         let is_there = match &self.settings.container {
             Some(facts) => facts.has_address(host),
-            None if is_loopback(host) => self.bound_addresses().is_empty(),
+            None if is_loopback(host) => self.settings.network.bound_addresses().is_empty(),
             None => self.settings.network.has_address(host),
         };
         has_port && is_there

@@ -275,7 +275,7 @@ pub(super) fn loses_data(
         } else if settings.is_cluster() {
             "afresh, with a new ID, outside the cluster"
         } else {
-            "afresh, with a new ID"
+            "empty"
         };
         let fix = match &facts.unmounted_claim {
             Some(claim) => format!("Mount the claim {claim}, which no container uses,"),

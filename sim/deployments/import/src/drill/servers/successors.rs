@@ -184,8 +184,8 @@ fn check_memory_limits(shard: &[NamedSettings<'_>]) -> Option<ImportWarning> {
         };
         let text = format!(
             "The container of {name} has a memory limit of {} MiB. With {need}, the kernel kills \
-             the server before it evicts keys or refuses writes. Raise the limit well above \
-             `maxmemory`, which counts neither a fork nor the buffers of replication.",
+             the server before it evicts keys or refuses writes. Set `maxmemory` well below \
+             the limit, because it counts neither a fork nor the buffers of replication.",
             limit >> 20
         );
         let warning = ImportWarning::of_defect(DefectKind::MemoryLimit, text);
