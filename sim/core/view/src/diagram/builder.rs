@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::columns::ColumnSubject;
+use super::row_folding::SLOW;
 use super::summaries::DiagramEventGroups;
 use super::{ArrowOutcome, ArrowStyle, HostStatus, NoteStyle, SequenceDiagram, kinds, labels};
 use crate::focus::ClusterFocus;
@@ -93,8 +94,21 @@ pub(super) struct CommandFoldingFacts {
     pub hops: u32,
     /// `true` if a node postponed the command.
     pub was_postponed: bool,
+    /// `true` if it took [`SLOW`] longer than a round trip, as when its client had to connect again.
+    pub has_waited: bool,
+    /// `true` if it waits by design.
+    pub is_blocking: bool,
     /// `None` if the command was still open at the end of the run.
     pub outcome: Option<CommandOutcome>,
+}
+
+impl CommandFoldingFacts {
+    /// Returns `true` if the command was served, and nothing delayed it.
+    pub(super) fn is_uneventful(&self) -> bool {
+        let is_late = self.has_waited && !self.is_blocking;
+        let is_delayed = self.hops > 0 || self.was_postponed || is_late;
+        self.outcome == Some(CommandOutcome::Served) && !is_delayed
+    }
 }
 
 /// A sink that records a run for a [`SequenceDiagram`].
@@ -113,6 +127,8 @@ pub struct DiagramBuilder {
     pub(super) summaries: Option<DiagramEventGroups>,
     /// The commands that have ended. `finish` adds the open ones.
     pub(super) commands: BTreeMap<(ClientId, u32), CommandFoldingFacts>,
+    /// The longest time that a message of each open command has travelled.
+    longest_flights: BTreeMap<(ClientId, u32), Duration>,
     /// The entry index of each message that is shown.
     sent: BTreeMap<SentMessageId, usize>,
     /// The entry index of each pending connection attempt.
@@ -157,6 +173,7 @@ impl DiagramBuilder {
             statuses: run.nodes().map(|(_, node)| status_of(node)).collect(),
             summaries,
             commands: BTreeMap::new(),
+            longest_flights: BTreeMap::new(),
             sent: BTreeMap::new(),
             pending_dials: BTreeMap::new(),
             path_faults: Vec::new(),
@@ -180,6 +197,8 @@ impl DiagramBuilder {
             let summarize = |command: &TrackedCommand| CommandFoldingFacts {
                 hops: command.hops,
                 was_postponed: command.postponed,
+                has_waited: false,
+                is_blocking: command.kind.is_blocking_pop(),
                 outcome: None,
             };
             let open = state.open();
@@ -373,9 +392,17 @@ impl DiagramBuilder {
 
     fn mark_arrived(&mut self, index: usize) {
         let at = self.run.at();
-        if let Some(arrow) = self.arrow_mut(index) {
-            arrow.fate = ArrowOutcome::Arrived(at);
-            self.entries[index].order = self.order;
+        let Some(arrow) = self.arrow_mut(index) else {
+            return;
+        };
+        arrow.fate = ArrowOutcome::Arrived(at);
+        let flight = at.since(arrow.sent_at);
+
+        let entry = &mut self.entries[index];
+        entry.order = self.order;
+        if let Some(command) = entry.command() {
+            let longest = self.longest_flights.entry(command).or_insert(flight);
+            *longest = flight.max(*longest);
         }
     }
 
@@ -920,14 +947,19 @@ impl DiagramBuilder {
             return;
         };
 
+        // A distant server delays no command, and a slow message has its own rows.
+        let flight = self.longest_flights.remove(&(client, number));
+        let round_trip_ns = flight.map_or(0, |flight| flight.as_nanos().saturating_mul(2));
         let summary = CommandFoldingFacts {
             hops,
             was_postponed: command.postponed,
+            has_waited: took.as_nanos().saturating_sub(round_trip_ns) >= SLOW.as_nanos(),
+            is_blocking: command.kind.is_blocking_pop(),
             outcome: Some(outcome),
         };
         let name = labels::command_label(command.kind, Some(number));
         self.commands.insert((client, number), summary);
-        if outcome == CommandOutcome::Served && hops == 0 && !summary.was_postponed {
+        if summary.is_uneventful() {
             return;
         }
 

@@ -12,7 +12,7 @@ use super::{ArrowOutcome, ArrowStyle, NoteStyle};
 use crate::format;
 use crate::story::REDIRECTS_SHOWN;
 use rebound_engine::{CompactSort, Duration, Time};
-use rebound_sim::client::{ClientId, CommandOutcome};
+use rebound_sim::client::ClientId;
 
 /// A message that takes at least this long is shown even if it is routine, with separate rows for
 /// its departure and arrival.
@@ -43,6 +43,8 @@ pub(super) struct FoldedEntryGroup {
     /// The number of redirects, commands or repetitions, depending on `kind`.
     count: u64,
     counted: BTreeSet<u32>,
+    /// `true` if one of its commands blocked until it had an element.
+    has_blocked: bool,
 }
 
 /// The folding decision for one entry.
@@ -220,9 +222,8 @@ impl DiagramCondenser<'_> {
             };
         };
         if let Some(((client, number), command)) = entry.command().and_then(summary) {
-            let served = command.outcome == Some(CommandOutcome::Served);
             let is_notable = self.notable.contains(&(client, number));
-            if served && command.hops == 0 && !command.was_postponed && !is_notable {
+            if command.is_uneventful() && !is_notable {
                 return DiagramFoldDecision::Fold(DiagramFoldReason::Served(client), number);
             }
             let middle = entry.hops_before >= REDIRECTS_SHOWN
@@ -270,6 +271,7 @@ impl DiagramCondenser<'_> {
                 kind,
                 count: 0,
                 counted: BTreeSet::new(),
+                has_blocked: false,
             }));
             items.len() - 1
         });
@@ -298,7 +300,9 @@ impl DiagramCondenser<'_> {
                     fold.bounces &= arrow.style == ArrowStyle::Bounce;
                 }
             }
-            DiagramFoldReason::Served(_) => {
+            DiagramFoldReason::Served(client) => {
+                let command = self.builder.commands.get(&(client, number));
+                fold.has_blocked |= command.is_some_and(|command| command.has_waited);
                 fold.count += u64::from(fold.counted.insert(number));
                 fold.bounces = false;
             }
@@ -327,10 +331,12 @@ impl DiagramCondenser<'_> {
                 CondensedDiagramItem::Fold(mut fold) => {
                     fold.label = match fold.kind {
                         DiagramFoldReason::Served(_) => {
-                            format!(
-                                "… {} served without delay",
-                                format::count(fold.count, "command")
-                            )
+                            let how = if fold.has_blocked {
+                                ""
+                            } else {
+                                " without delay"
+                            };
+                            format!("… {} served{how}", format::count(fold.count, "command"))
                         }
                         DiagramFoldReason::Chain(..) => {
                             let how = if fold.bounces { " back and forth" } else { "" };
