@@ -157,17 +157,16 @@ impl TrackedCommand {
         let now = match self.now {
             CommandStatus::Issued => "issued".to_owned(),
             CommandStatus::Passed(node) => ["passed all gates of ", names.node(node)].concat(),
-            CommandStatus::Postponed(node, gate) => {
-                format!("postponed by {} ({})", names.node(node), gate.name())
+            CommandStatus::Postponed(node) => format!("postponed by {}", names.node(node)),
+            CommandStatus::Redirected(node, to) => {
+                format!(
+                    "redirected by {} to {}",
+                    names.node(node),
+                    names.listener(to)
+                )
             }
-            CommandStatus::Redirected(node, gate, to) => format!(
-                "redirected by {} to {} ({})",
-                names.node(node),
-                names.listener(to),
-                gate.name()
-            ),
-            CommandStatus::Rejected(node, gate) => {
-                format!("rejected by {} ({})", names.node(node), gate.name())
+            CommandStatus::Rejected(node, error) => {
+                format!("rejected by {} with {}", names.node(node), error.code())
             }
             CommandStatus::Forwarded(node, to) => {
                 format!(
@@ -201,6 +200,7 @@ impl TrackedCommand {
             hops: self.hops,
             bounces: self.bounces,
             now,
+            has_new_redirect: matches!(self.now, CommandStatus::Redirected(..)),
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::network::SentMessageId;
 use rebound_engine::Time;
 use rebound_sim::client::CommandOutcome;
-use rebound_sim::valkey::{Addr, CommandKind, Gate, GateVerdict, NodeId};
+use rebound_sim::valkey::{Addr, CommandKind, ErrorKind, GateVerdict, NodeId};
 
 /// The maximum length of [`TrackedCommand::path`].
 const HOPS_KEPT: usize = 12;
@@ -28,9 +28,9 @@ pub(crate) enum CommandStatus {
     /// The command passed all gates. Its reply is in flight, or it blocks, or it is queued in a
     /// transaction.
     Passed(NodeId),
-    Postponed(NodeId, Gate),
-    Redirected(NodeId, Gate, Addr),
-    Rejected(NodeId, Gate),
+    Postponed(NodeId),
+    Redirected(NodeId, Addr),
+    Rejected(NodeId, ErrorKind),
     Forwarded(NodeId, Addr),
     /// The client follows a redirect.
     Follows(NodeId, Addr),
@@ -119,7 +119,7 @@ impl TrackedCommand {
     ) -> CommandAttemptKind {
         // A command of another kind is a part of this transaction. The issue and each redirect
         // account for one attempt, so any further attempt is a resend.
-        let resumed = matches!(self.now, CommandStatus::Postponed(by, _) if by == node);
+        let resumed = matches!(self.now, CommandStatus::Postponed(by) if by == node);
         let attempt = if resumed {
             CommandAttemptKind::Resumed
         } else if self.kind != kind {
@@ -139,9 +139,9 @@ impl TrackedCommand {
         self.progressed_at = at;
         self.now = match verdict {
             GateVerdict::Passed => CommandStatus::Passed(node),
-            GateVerdict::Postponed(gate) => CommandStatus::Postponed(node, gate),
-            GateVerdict::Redirected(gate, to) => CommandStatus::Redirected(node, gate, to),
-            GateVerdict::Rejected(gate, _) => CommandStatus::Rejected(node, gate),
+            GateVerdict::Postponed(_) => CommandStatus::Postponed(node),
+            GateVerdict::Redirected(_, to) => CommandStatus::Redirected(node, to),
+            GateVerdict::Rejected(_, error) => CommandStatus::Rejected(node, error),
             GateVerdict::Forwarded { to, .. } => CommandStatus::Forwarded(node, to),
         };
 

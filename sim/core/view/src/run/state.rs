@@ -129,6 +129,9 @@ pub struct OpenCommandReport {
     pub bounces: u32,
     /// A description of its latest progress.
     pub now: String,
+    /// `true` if `now` is a redirect that `hops` does not count yet.
+    #[serde(skip)]
+    pub(super) has_new_redirect: bool,
 }
 
 impl RunState {
@@ -254,7 +257,7 @@ impl fmt::Display for NodeStateReport {
 }
 
 impl fmt::Display for ClientStateReport {
-    /// `connected to old; GET #131: 12 redirects, 11 bounces, redirected by old to new`
+    /// `connected to old; GET #131: redirected by old to new (redirect 12, after 10 bounces)`
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut text = describe_connections(&self.connected_to, self.connections, &self.dialling);
         append_commands(&mut text, self.open.first(), self.open.len() as u64);
@@ -288,7 +291,14 @@ pub(super) fn append_commands(text: &mut String, oldest: Option<&OpenCommandRepo
 
     let mut digits = itoa::Buffer::new();
     text.extend(["; ", &oldest.command, ": ", &oldest.now]);
-    if oldest.hops > 0 {
+    if oldest.has_new_redirect {
+        // Only the client's reaction shows whether this one is a bounce.
+        text.extend([" (redirect ", digits.format(oldest.hops + 1)]);
+        if oldest.bounces > 0 {
+            text.extend([", after ", &format::count(oldest.bounces.into(), "bounce")]);
+        }
+        text.push(')');
+    } else if oldest.hops > 0 {
         text.extend([" (redirect ", digits.format(oldest.hops)]);
         if oldest.bounces > 0 {
             text.extend([", bounce ", digits.format(oldest.bounces)]);
