@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { chromium } from "playwright-core";
+import { chromium, firefox } from "playwright-core";
 
 export const root = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
 const target = process.env.CARGO_TARGET_DIR ?? join(root, "target");
@@ -30,8 +30,18 @@ export function make(name, ...args) {
   return path;
 }
 
-/** The browser; the distribution's, unless CHROMIUM names another. */
+/** The browser; the distribution's, unless CHROMIUM names another, or FIREFOX names a Firefox. */
 export function launch() {
+  if (process.env.FIREFOX) {
+    // This channel drives an unpatched Firefox. Playwright 1.65 sends a command that ESR 153 lacks.
+    return firefox.launch({
+      channel: "moz-firefox",
+      executablePath: process.env.FIREFOX,
+      headless: true,
+      firefoxUserPrefs: { "network.dns.disabled": true },
+    });
+  }
+
   const executablePath = process.env.CHROMIUM ?? "/usr/bin/chromium";
   assert.ok(existsSync(executablePath), `no browser at ${executablePath}`);
   return chromium.launch({
