@@ -35,9 +35,9 @@ test("they share time, clients and filter", async () => {
   // A click in the second run moves the cursor of both.
   const before = await page.locator("#place").textContent();
   const box = await pictures.nth(1).boundingBox();
-  await pictures.nth(1).click({ position: { x: box.width * 0.2, y: box.height - 4 } });
+  await pictures.nth(1).click({ position: { x: box.width * 0.8, y: box.height - 4 } });
   const now = await page.locator("#place").textContent();
-  assert.ok(parseFloat(now) < parseFloat(before), `${before}, then ${now}`);
+  assert.ok(parseFloat(now) > parseFloat(before), `${before}, then ${now}`);
   assert.deepEqual(complaints, []);
   await close();
 });

@@ -90,7 +90,7 @@ test("it says what every node and client is at the cursor, as replay --state doe
   const states = Object.fromEntries(shown);
   assert.match(states.old, /^replica of new, failover-in-progress to new, link down, \d+ postponed; its path to new is clogged/);
   assert.match(states.new, /^replica of old, link up/);
-  assert.match(states["readers/1"], /GET #132: .*\(redirect \d+, bounce \d+\)/);
+  assert.match(states["readers/1"], /GET #132: .*\(redirect \d+, (bounce \d+|after [\d,]+ bounces)\)/);
   await close();
 });
 
@@ -163,10 +163,10 @@ test("words are found, forward and back, and bring their client", async () => {
     await page.locator("#words").fill(words);
     await page.getByRole("button", { name: button }).click();
   };
-  await find("-REDIRECT app/7", "Previous");
+  await find("-REDIRECT app/7", "Find previous");
   assert.match(await page.locator("#said").textContent(), /No match before this/);
   assert.match(await page.locator("#chosen").textContent(), /app\/7/);
-  await find("demotes itself", "Previous");
+  await find("demotes itself", "Find previous");
   assert.match(await event(page), /^old demotes itself/);
   await find("promotes", "Find next");
   assert.match(await event(page), /^new .*promotes/);

@@ -18,6 +18,7 @@ before(async () => {
     beside: `${HANDOVER} --versions 8.0.0-rc1,8.0.1`,
     part: `${HANDOVER} --from 1.2s --until 1.5s`,
     cluster: "crash.yaml",
+    slow: "handover-slow",
   })) {
     lab.shell(`rebound report ${options} --out ${name}.html`);
     pages[name] = `${lab.folder}/${name}.html`;
@@ -80,7 +81,7 @@ function controls(page, { share, pick }) {
   };
   const times = ["", "", "1s", "1.25s", "1330ms", "1.4000005", "2.5s", "99s", "soon"];
   return {
-    step: click(":is(#first, #back, #forward, #last, #bounce):enabled"),
+    step: click(":is(#first, #back, #forward, #last, #earlier-bounce, #bounce):enabled"),
     zoom: click("#wider, #closer, #whole"),
     kind: click('#kinds input[name="kind"]'),
     bounces: click("#bounces-only"),
@@ -173,6 +174,64 @@ test("following a client shows it, and the bounces are then its own", async (t) 
   assert.equal(await subject(page), "web/3");
 });
 
+test("the steps stay with the followed client, in both directions", async (t) => {
+  const page = await drawn(t, "handover");
+  await submit(page, "#client", "readers/3");
+  await page.keyboard.press("b");
+  const bounce = await page.locator("#place").textContent();
+  for (const key of ["ArrowRight", "ArrowRight", "ArrowRight", "Shift+ArrowRight", "ArrowLeft", "End", "Home"]) {
+    await page.keyboard.press(key);
+    assert.match(await page.locator("#event").textContent(), /readers\/3/, key);
+  }
+  await page.locator("#back").click();
+  assert.equal(await message(page), "No event of readers/3 before this point.");
+
+  await page.goto(`${page.url().split("#")[0]}#t=${bounce}&client=readers/3&follow=readers/3`);
+  await page.locator("#bounce").click();
+  const first = await page.locator("#place").textContent();
+  await page.locator("#bounce").click();
+  assert.notEqual(await page.locator("#place").textContent(), first);
+  await page.locator("#earlier-bounce").click();
+  assert.equal(await page.locator("#place").textContent(), first);
+});
+
+test("the state of a client counts the redirect at the cursor", async (t) => {
+  const page = await drawn(t, "handover");
+  await submit(page, "#client", "readers/3");
+  const state = () => page.locator("#states tr", { hasText: "readers/3" }).textContent();
+  for (let bounce = 0; bounce < 3; bounce += 1) {
+    await page.keyboard.press("b");
+    const [, number] = (await state()).match(/: redirected by \w+ to \w+ \(redirect (\d+)/);
+    await page.keyboard.press("ArrowRight");
+    assert.match(await state(), new RegExp(`follows a redirect .*\\(redirect ${number},`));
+  }
+});
+
+test("the keys work as soon as the heading or the skip link has opened the timeline", async (t) => {
+  for (const opener of ["#detail", ".skip"]) {
+    const { page, close } = await open(browser, pages.handover);
+    t.after(close);
+    await page.locator(opener).press("Enter");
+    await page.waitForSelector("html[data-drawn]");
+    const before = await view(page);
+    await page.keyboard.press("ArrowRight");
+    assert.notDeepEqual((await view(page)).texts, before.texts, opener);
+  }
+});
+
+test("the link of each bounced client shows its arrows one by one", async (t) => {
+  const page = await drawn(t, "slow");
+  const links = await page.locator('.long a[href^="#t="]').evaluateAll((all) => all.map((link) => link.hash));
+  assert.ok(links.some((hash) => hash.includes("arrivals")) && links.some((hash) => hash.includes("readers")));
+  for (const hash of links) {
+    await page.goto(page.url().split("#")[0] + hash);
+    await view(page);
+    const arrows = Number(await page.locator("#canvas").getAttribute("data-arrows"));
+    assert.ok(arrows >= 6 && arrows <= 60, `${hash} shows ${arrows} messages`);
+    assert.match(await page.locator("#event").textContent(), /receives -REDIRECT/, hash);
+  }
+});
+
 test("the keys work after any button, and the buttons stay in the window", async (t) => {
   const page = await drawn(t, "cluster");
   await submit(page, "#client", "app/7");
@@ -190,7 +249,7 @@ test("the keys work after any button, and the buttons stay in the window", async
 
 test("a message goes with the next control", async (t) => {
   const page = await drawn(t, "handover");
-  for (const [field, text] of [["#words", "no such words"], ["#until", "soon"], ["#client", "nobody"]]) {
+  for (const [field, text] of [["#words", "no such words"], ["#until", "soon"], ["#client", "nobody"], ["#client", ""]]) {
     for (const next of ["#forward", "#closer", "#bounces-only"]) {
       await submit(page, field, text);
       assert.notEqual(await message(page), "", field);

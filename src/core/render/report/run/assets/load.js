@@ -178,10 +178,19 @@ class Load {
   }
 }
 
+/**
+ * @param {number} count
+ * @param {string} one
+ * @param {string} [many]
+ */
+function amount(count, one, many = `${one}s`) {
+  return `${count.toLocaleString("en")} ${count === 1 ? one : many}`;
+}
+
 /** What a node answered in view, and how often where a column is long enough to tell. */
 function answerWords([replies, redirects, errors], busiest, view) {
   const numbered = (count) => count.toLocaleString("en");
-  const parts = [`${numbered(replies)} replies`, `${numbered(redirects)} redirects`, `${numbered(errors)} errors`];
+  const parts = [amount(replies, "reply", "replies"), amount(redirects, "redirect"), amount(errors, "error")];
   const column = (view.span / view.width) * COLUMN;
   if (busiest && column >= 1e7) parts.push(`at most ${numbered(Math.round((busiest * SECOND) / column))} a second`);
   return parts.join(", ");

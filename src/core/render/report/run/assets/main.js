@@ -5,6 +5,8 @@
 /** A link without a span shows at least this much time, and this many messages on either side. */
 const LINK_SPAN = 20e6;
 const LINK_MESSAGES = 12;
+/** A link to a redirect shows at most this many messages of its client. */
+const CHAIN_MESSAGES = 24;
 
 class Diagram {
   /** The run of a behaviour, and below it `others` of the same scenario and seed. */
@@ -116,7 +118,8 @@ class Diagram {
     if (!flagged.run.hop[last]) return this.update({ cursor, ...this.whole });
     // Of a chain, the reply that redirects is looked at, near enough to see each.
     const redirect = filter.steps.find((i) => run.at[i] >= found.at && run.lane[i] === found.lane && run.isMessage(i));
-    this.update({ cursor: redirect ?? cursor, start: found.at - LINK_SPAN / 2, span: LINK_SPAN });
+    const near = chainAround(flagged.run, found.at, found.lane) ?? { start: found.at - LINK_SPAN / 2, span: LINK_SPAN };
+    this.update({ cursor: redirect ?? cursor, ...near });
   }
 
   /** Goes to the state that an address describes. */
@@ -127,9 +130,11 @@ class Diagram {
     this.select({ ...link.filter, followed: undefined, ...this.following(run.client(link.followed)) });
 
     const numbered = firstAbove(run.at, link.at - 1) + link.event - 1;
-    const cursor = run.at[numbered] === link.at ? numbered : this.eventAt(link.at, known?.[0]);
-    const span = link.span ?? this.spanAround(link.at);
-    this.update({ cursor, start: link.start ?? link.at - span / 2, span });
+    const cursor = run.at[numbered] === link.at ? numbered : redirectAt(run, link.at, known?.[0]) ?? this.eventAt(link.at, known?.[0]);
+    const runs = [this, ...this.others].map((shown) => shown.run);
+    const chain = link.span === undefined ? runs.map((one) => chainAround(one, link.at, known?.[0])).find(Boolean) : undefined;
+    const span = link.span ?? chain?.span ?? this.spanAround(link.at);
+    this.update({ cursor, start: link.start ?? chain?.start ?? link.at - span / 2, span });
 
     const unknown = [link.followed, ...(link.clients ?? [])].find((name) => name && run.client(name) === undefined);
     if (unknown) this.say(`The link names client ${unknown}, which does not exist.`);
@@ -217,8 +222,17 @@ class Diagram {
     this.canvas.dataset.cursor = this.cursor;
   }
 
+  /** Goes `by` events forward or back, among those of the followed client if there is one. */
   step(by) {
-    this.update({ cursor: this.filter.stepFrom(this.state.cursor, by) });
+    const { run, filter } = this;
+    const { cursor, followed } = this.state;
+    if (followed === undefined) return this.update({ cursor: filter.stepFrom(cursor, by) });
+
+    const isAhead = (i) => (i - cursor) * by > 0;
+    const own = filter.steps.filter((i) => isAhead(i) && (run.lane[i] === followed || run.other[i] === followed));
+    if (by < 0) own.reverse();
+    this.update(own.length ? { cursor: own[Math.min(Math.abs(by), own.length) - 1] } : {});
+    if (!own.length) this.say(`No event of ${run.lanes[followed].name} ${by > 0 ? "after" : "before"} this point.`);
   }
 
   /** Goes to the next event that is `wanted`, in either direction, or says that there is no `what`. */
@@ -304,11 +318,12 @@ class Diagram {
     on("forward", () => this.step(1));
     on("last", () => this.step(Infinity));
     on("bounce", () => this.seekBounce(1));
+    on("earlier-bounce", () => this.seekBounce(-1));
     on("closer", () => this.zoom(0.5));
     on("wider", () => this.zoom(2));
     on("whole", () => this.update({ ...ANY_TIME, ...this.whole }));
     on("bounces-only", (event) => this.update({ bouncesOnly: event.target.checked }));
-    document.getElementById("bounce").disabled = !this.run.bounce.includes(1);
+    for (const id of ["bounce", "earlier-bounce"]) document.getElementById(id).disabled = !this.run.bounce.includes(1);
 
     const runs = [this, ...this.others].map(({ run }) => run);
     const bands = new Set(runs.flatMap((run) => run.bands.map((band) => band.kind)));
@@ -342,7 +357,10 @@ class Diagram {
     on("choose", () => {
       const name = field("client").value.trim();
       const lane = run.client(name);
-      if (lane === undefined) return this.say(`There is no client ${name}. Names look like ${run.lanes[run.clients[0]]?.name}.`);
+      if (!run.clients.length) return this.say("This run has no clients.");
+      const example = run.lanes[run.clients[0]].name;
+      if (!name) return this.say(`Enter the name of a client, such as ${example}.`);
+      if (lane === undefined) return this.say(`There is no client ${name}. Names look like ${example}.`);
       field("client").value = "";
       this.follow(lane);
     });
@@ -359,9 +377,11 @@ class Diagram {
   }
 
   keys() {
-    this.section.addEventListener("keydown", (event) => {
+    // After the reader has opened the timeline, the focus is on its heading.
+    const details = this.section.closest("details");
+    details.addEventListener("keydown", (event) => {
       const isTyping = event.target.matches('input:not([type="checkbox"])');
-      if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
+      if (!details.open || isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
       const acts = {
         ArrowRight: () => this.step(event.shiftKey ? 10 : 1),
         ArrowLeft: () => this.step(event.shiftKey ? -10 : -1),
@@ -457,6 +477,45 @@ class Diagram {
     if (tip.hidden) return;
     placed(tip, x, y, parts);
   }
+}
+
+/**
+ * The redirect that a lane receives at an instant.
+ * @param {Run} run
+ * @param {number} at
+ * @param {number | null | undefined} lane
+ * @returns {number | undefined}
+ */
+function redirectAt(run, at, lane) {
+  for (let i = firstAbove(run.at, at - 1); run.at[i] === at; i++) {
+    if (run.lane[i] === lane && run.hop[i] > 0 && run.isMessage(i)) return i;
+  }
+  return undefined;
+}
+
+/**
+ * The time from that redirect's request on, near enough to see each message of the lane.
+ * @param {Run} run
+ * @param {number} at
+ * @param {number | null | undefined} lane
+ * @returns {{start: number, span: number} | undefined}
+ */
+function chainAround(run, at, lane) {
+  const redirect = redirectAt(run, at, lane);
+  if (redirect === undefined) return undefined;
+
+  // The request has taken about as long as its reply.
+  const from = run.sent[redirect] - run.took[redirect];
+  let until = at;
+  let messages = 0;
+  for (let i = redirect; i < run.count && messages < CHAIN_MESSAGES; i++) {
+    if (run.isMessage(i) && (run.lane[i] === lane || run.other[i] === lane)) {
+      messages += 1;
+      until = run.at[i];
+    }
+  }
+  const margin = (until - from) / 10;
+  return { start: from - margin, span: until - from + 2 * margin };
 }
 
 /** Says what belongs to which run, where there are several. */
