@@ -86,7 +86,9 @@ fn every_flagged_seed_is_listed_however_the_sweep_is_divided() {
 
     assert_recommends_highest(&lab, "0..30", &runs, "/hops/max_chain");
     let page = lab.read("p.html");
-    assert!(page.contains(&format!("<p>seeds {}</p>", seeds.join(", "))));
+    let link = |seed| format!("<a href=\"#seed-command\">{seed}</a>");
+    let links: Vec<String> = seeds.iter().map(link).collect();
+    assert!(page.contains(&format!("<p>seeds {}</p>", links.join(", "))));
     assert_eq!(page.matches("<code>rebound run ").count(), 1);
     assert!(!page.contains("<code>rebound replay "));
 }

@@ -19,7 +19,9 @@ const STYLE: &str = concat!(
 const SCRIPT: &str = concat!(
     include_str!("../report/assets/copy.js"),
     include_str!("../report/assets/sort.js"),
+    include_str!("../report/assets/options.js"),
     include_str!("../report/assets/stack.js"),
+    include_str!("../report/assets/seeds.js"),
     include_str!("../report/assets/heat.js"),
 );
 

@@ -26,6 +26,9 @@ use crate::render::report::command_line::{for_aimed_run, for_seed_of};
 /// The most seeds that a row names without `--verbose`.
 const BRIEF_SEEDS: usize = 10;
 
+/// The ID of the words above the command that explains a seed. `seeds.js` knows it too.
+const SEED_COMMAND: &str = "seed-command";
+
 /// A sweep's figures, with the parts that its report lacks.
 pub struct SweepFigures<'a> {
     pub report: &'a SweepReport,
@@ -295,6 +298,9 @@ fn seed_row(view: ReportView, label: &str, seeds: &TruncatedSeedList) -> Documen
     if seeds.count == 0 {
         return Document::default();
     }
+    if !view.is_terminal() {
+        return fact(label, linked_seeds(seeds));
+    }
 
     let listed = if view.is_verbose || seeds.first.len() <= BRIEF_SEEDS {
         abridged(&seeds.first, seeds.count)
@@ -304,12 +310,29 @@ fn seed_row(view: ReportView, label: &str, seeds: &TruncatedSeedList) -> Documen
     fact(label, format!("seeds {listed}"))
 }
 
+/// Lists seeds, each of which leads to the command that explains it.
+fn linked_seeds(seeds: &TruncatedSeedList) -> RichText {
+    let mut text = RichText::from("seeds ");
+    for (index, seed) in seeds.first.iter().enumerate() {
+        if index > 0 {
+            text = text + ", ";
+        }
+        text = text + RichText::from(seed).linked_to(&format!("#{SEED_COMMAND}"));
+    }
+
+    match seeds.count.saturating_sub(seeds.first.len() as u64) {
+        0 => text,
+        more => text + format!(" and {} more", grouped(more)),
+    }
+}
+
 /// Returns the command for the seeds that the lists name. A terminal has it among its next commands.
 fn seed_command(report: &SweepReport) -> Document {
     let worst = worst_seed::of_sweep(report, None).map(|seed| seed.to_string());
     let seed = worst.as_ref().unwrap_or(&report.seeds.from);
+    let words = format!("Start with seed {seed}. The same command explains any other:");
     next_command(
-        format!("Start with seed {seed}. The same command explains any other:"),
+        RichText::from(words).with_id(SEED_COMMAND.to_owned()),
         for_seed_of("run", report, seed),
     )
 }

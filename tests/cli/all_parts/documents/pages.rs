@@ -52,6 +52,7 @@ fn a_sweep_names_the_seeds_of_its_fix_and_has_a_command_beside_its_seeds() {
         let (_, after) = text.split_once("Bounces in ").unwrap();
         let (seeds, _) = after.split_once(" before").unwrap();
         assert!(seeds.contains("seeds (") && seeds.contains(".."), "{seeds}");
+        let text = text.replace("  ", " ");
         let (_, below) = text.split_once("seeds 25").unwrap();
         assert!(
             below.contains("rebound run clean-failover --seed 25"),

@@ -43,7 +43,7 @@
         const time = `${seconds(column * map.column_ns)} to ${seconds((column + 1) * map.column_ns)}`;
         const count = data ? data.redirects[column] ?? 0 : 0;
         readout.textContent = data
-          ? `${seeds}, ${time}: ${count.toLocaleString("en")} redirects in ${data.runs} run${data.runs === 1 ? "" : "s"}`
+          ? `${seeds}, ${time}: ${count.toLocaleString("en")} redirect${count === 1 ? "" : "s"} in ${data.runs} run${data.runs === 1 ? "" : "s"}`
           : `${seeds}: no run`;
       };
       const cellUnder = (event) => {

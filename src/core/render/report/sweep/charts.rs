@@ -265,20 +265,22 @@ fn rows_as_table(map: &RedirectHeatMap) -> Table {
             Some((place, count)) if *count > 0 => {
                 let begin = map.column_ns.saturating_mul(place as u64);
                 let end = begin.saturating_add(map.column_ns);
+                let when = format!("{} to {}", short_span(begin), short_span(end));
+                let most = format!("{} ({})", grouped(*count), share(*count, sum));
                 (
-                    format!("{} to {}", short_span(begin), short_span(end)),
-                    format!("{} ({})", grouped(*count), share(*count, sum)),
+                    Cell::number(&when, begin as f64),
+                    Cell::number(&most, *count as f64),
                 )
             }
-            Some(_) | None => ("-".to_owned(), "0".to_owned()),
+            Some(_) | None => (Cell::number("-", -1.0), Cell::count(0)),
         };
 
         table.row(vec![
             Cell::number(&row.from, parse_seed(&row.from) as f64),
             Cell::count(row.runs),
             Cell::count(sum),
-            Cell::from(when),
-            Cell::from(most),
+            when,
+            most,
             Cell::number(worst_seed(row), parse_seed(worst_seed(row)) as f64),
         ]);
     }

@@ -52,19 +52,15 @@ pub fn page(report: &SweepReport, causes: Document, figures: Document) -> HtmlPa
     );
     let verdict = verdict(report);
     let mut body = title(RichText::from(&name) + ": " + RichText::verdict(verdict, verdict.name()));
-    body += causes;
+    let map = report.detail.as_ref().map(|detail| &detail.redirects);
+    body += causes + map.map(charts::redirects);
     body += heading("Figures") + charts::verdicts(report) + figures;
     body += flagged_vs_clean::section(report);
     body += match &report.detail {
-        Some(detail) => {
-            charts::chains(report, detail)
-                + charts::outages(report, detail)
-                + charts::redirects(&detail.redirects)
-        }
+        Some(detail) => charts::chains(report, detail) + charts::outages(report, detail),
         None => charts::without_detail(report),
     };
 
-    let map = report.detail.as_ref().map(|detail| &detail.redirects);
     HtmlPage {
         data: map.and_then(|map| charts::map_data(report, map)),
         ..html::page(name, body)
