@@ -44,6 +44,7 @@ pub fn document(view: ReportView, report: &CompareReport, warnings: &[Vec<String
             harms,
             warnings.get(index).map_or(&[], Vec::as_slice),
         );
+        document += view.is_page().then(|| descriptions(scenario));
         document += if view.is_verbose {
             details(view, report, scenario, harms)
         } else {
@@ -76,6 +77,20 @@ fn overview(
     let warnings: Document = warnings.iter().map(|text| warning(text)).collect();
     let next = next_command(scenario).map(|text| gap() + line("Next:") + command(text).indented(2));
     overview + warnings.below(gap()) + next
+}
+
+/// Says what each modelled version is, since the name of a proposal does not.
+fn descriptions(scenario: &ScenarioComparison) -> Document {
+    let mut facts = Document::default();
+    for column in &scenario.versions {
+        if let Ok(version) = Behaviour::of_results(&column.version)
+            && version.binaries().is_none()
+            && !version.summary.is_empty()
+        {
+            facts += fact(&column.version, version.summary);
+        }
+    }
+    facts.below(subheading("Versions"))
 }
 
 /// Returns every figure and difference.
