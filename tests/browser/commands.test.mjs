@@ -106,7 +106,7 @@ const CLAIMS = [
     assert.match(printed, /READONLY.*AssertionError/s);
   }],
   // The row of a drill.
-  [/^([\w-]+) .*Seed (\d+)\. Faults are shaded/s, ({ command, says }, [, drill, seed]) => {
+  [/^([\w-]+) .*Seed (\d+)\. It is one of/s, ({ command, says }, [, drill, seed]) => {
     const { run } = replay(command);
     assert.deepEqual([run.scenario, run.seed], [drill, seed]);
     assert.ok(run.findings.some(({ why }) => says.includes(why.replaceAll("`", ""))), says);

@@ -38,6 +38,7 @@ with socket.create_connection(("localhost", 6379), timeout=1) as server:
         assert server.recv(100) == b"+OK\\r\\n"
         time.sleep(0.2)
 `,
+  "valkey.conf": "port 6379\n",
   "sentinel.conf": "sentinel monitor prod 10.0.0.1 6379 2\nsentinel down-after-milliseconds prod 5000\n",
 };
 

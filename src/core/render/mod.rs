@@ -8,4 +8,5 @@ pub mod focus;
 pub mod hazard;
 pub mod html;
 pub mod report;
+pub mod steps;
 pub mod text;

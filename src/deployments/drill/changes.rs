@@ -9,9 +9,9 @@ use rebound_cli::exit::Failure;
 use rebound_cli::output::print_warning;
 use rebound_cli::render::document::html::anchor;
 use rebound_cli::render::document::{
-    Document, RichText, fact, gap, heading, list, paragraph, script, title,
+    Document, RichText, fact, gap, heading, list, paragraph, script, title, warning,
 };
-use rebound_cli::render::text::fix::numbered_steps;
+use rebound_cli::render::steps::numbered_steps;
 use rebound_cli::render::text::recipe;
 use rebound_cli::writer;
 use rebound_drill::fixes::{
@@ -132,32 +132,45 @@ fn sections(report: &InitReport) -> Document {
             change.account(&report.advice)
         );
 
-        text += heading(RichText::bold(title_of(change)));
-        text += facts
-            .map(|(label, words)| fact(label, words))
-            .collect::<Document>();
+        text += heading(RichText::bold(title_of(change))) + facts_and_warnings(facts);
         if let ChangeInstructions::Runbook(runbook) = &change.instructions {
-            text += instructions(runbook, &earlier);
+            text += instructions(runbook, name, &earlier);
             earlier.push((name.as_str(), runbook));
         }
     }
 
     if let Some(rollout) = &procedure.rollout {
-        text += heading(RichText::bold("Last: finish and check")) + fact("price", &rollout.price);
-        for precondition in &rollout.preconditions {
-            text += fact("needs", precondition);
-        }
-        text += instructions(rollout, &earlier);
+        let needs = rollout.preconditions.iter();
+        let facts = chain!(
+            [("price", rollout.price.clone())],
+            needs.map(|words| ("needs", words.clone()))
+        );
+        text += heading(RichText::bold("Last: finish and check")) + facts_and_warnings(facts);
+        text += instructions(rollout, "Last", &earlier);
     }
     text
 }
 
+/// Lists labelled sentences. Those that forbid something become warnings, right above the steps.
+fn facts_and_warnings(facts: impl Iterator<Item = (&'static str, String)>) -> Document {
+    let mut plain = Document::default();
+    let mut warnings = Document::default();
+    for (label, words) in facts {
+        if words.starts_with("Do not ") {
+            warnings += gap() + warning(&words);
+        } else {
+            plain += fact(label, words);
+        }
+    }
+    plain + warnings
+}
+
 /// Returns the steps of a runbook, and the commands that edit the owner's files.
-fn instructions(runbook: &Runbook, earlier: &[(&str, &Runbook)]) -> Document {
+fn instructions(runbook: &Runbook, section: &str, earlier: &[(&str, &Runbook)]) -> Document {
     let edits = runbook.diff_command.as_deref();
     gap()
         + paragraph(&runbook.purpose).not_in_terminal()
-        + numbered_steps(&runbook.abridged_steps(earlier))
+        + numbered_steps(&runbook.abridged_steps(earlier), Some(section))
         + edits.map(|command| gap() + script(command))
 }
 

@@ -1,9 +1,9 @@
 //! The table of every drill before and after the plain fixes.
 
 use itertools::Itertools;
-use rebound_cli::render::document::{Document, Table, gap, line};
+use rebound_cli::render::document::{Document, Table, gap, line, wide_paragraph};
 use rebound_drill::fixes::FixedDrill;
-use rebound_trial::figures::FailoverFigures;
+use rebound_drill::outcome::DrillOutcome;
 
 use super::InitReport;
 use super::rows::{loss_cell, outage_cell};
@@ -30,36 +30,36 @@ pub fn table(report: &InitReport) -> Option<Document> {
         last => format!("changes 1 to {last}"),
     };
     let mut table = Table::new("The effect of the changes").texts(HEAD);
+    let mut notes = Document::default();
     for fixed in &procedure.drills {
-        table.row(cells(fixed, report));
+        let today = report.drills.iter().find(|row| row.drill == fixed.drill)?;
+        table.row(cells(fixed, today, report));
+        if let Some(case) = &today.worse_case {
+            notes += wide_paragraph(format!(
+                "{}: The figures after the changes are as assumed. They do not show whether the \
+                 changes remove the {} ({}).",
+                fixed.drill, case.condition, case.options
+            ));
+        }
     }
 
     let caption = line(format!("Each drill today, and after {changes}:"));
-    Some(gap() + caption + table)
+    Some(gap() + caption + table + notes)
 }
 
-fn cells(fixed: &FixedDrill, report: &InitReport) -> Vec<String> {
-    let mut figures = report
-        .drills
-        .iter()
-        .filter(|row| row.drill == fixed.drill)
-        .flat_map(|row| &row.figures);
-    let was_complete = figures.all(|figures| figures.is_complete);
-
-    let unknown = || "unknown".to_owned();
-    let outage = |harm: Option<&FailoverFigures>| {
-        harm.map_or_else(unknown, |harm| outage_cell(harm.outage()))
-    };
-    let loss = |harm: Option<&FailoverFigures>, is_complete: bool| {
-        harm.map_or_else(unknown, |harm| loss_cell(harm, is_complete))
+fn cells(fixed: &FixedDrill, today: &DrillOutcome, report: &InitReport) -> [String; 6] {
+    let [outage, _, loss] = report.marked_cells(today);
+    let [outage_after, loss_after] = match &fixed.after {
+        Some(harm) => [outage_cell(harm.outage()), loss_cell(harm, true)],
+        None => ["unknown"; 2].map(str::to_owned),
     };
     let numbers = fixed.helped_by.iter();
-    vec![
+    [
         fixed.drill.clone(),
-        outage(fixed.before.as_ref()),
-        outage(fixed.after.as_ref()),
-        loss(fixed.before.as_ref(), was_complete),
-        loss(fixed.after.as_ref(), true),
+        outage,
+        outage_after,
+        loss,
+        loss_after,
         numbers.map(|number| format!("change {number}")).join(", "),
     ]
 }

@@ -89,7 +89,7 @@ impl InitReport {
 
         TrialRow {
             name: drill.drill.clone(),
-            figures: cells,
+            figures: self.cells(drill, figures).into(),
             result,
             tone,
             outage: figures.map(|figures| figures.outage()),
@@ -99,6 +99,30 @@ impl InitReport {
             notes: chain!(&drill.reason, &drill.notes).cloned().collect(),
             ..TrialRow::default()
         }
+    }
+
+    /// Returns the cells of the outage, the outage of reads and the loss of `harm`.
+    fn cells(&self, drill: &DrillOutcome, harm: Option<&FailoverFigures>) -> [String; 3] {
+        let Some((figures, harm)) = drill.figures.as_ref().zip(harm) else {
+            return ["-"; 3].map(str::to_owned);
+        };
+        let [_, reads] = harm.outages();
+        [
+            outage_cell(harm.outage()),
+            outage_cell(reads),
+            self.loss_cell(figures, harm),
+        ]
+    }
+
+    /// Returns the cells of a row. One that rests on another assumption also has the assumed figure.
+    pub(super) fn marked_cells(&self, drill: &DrillOutcome) -> [String; 3] {
+        let mut cells = self.cells(drill, drill.worst_harm());
+        for (cell, assumed) in cells.iter_mut().zip(self.cells(drill, drill.harm())) {
+            if *cell != assumed {
+                *cell += &format!(" (as assumed: {assumed})");
+            }
+        }
+        cells
     }
 
     /// A count follows from the load, so it appears only if a limit is on it.

@@ -6,6 +6,7 @@ mod mermaid;
 mod svg;
 mod text;
 
+use itertools::chain;
 use rebound_net::HostId;
 use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::results::{CheckId, Finding, RunReport};
@@ -19,6 +20,7 @@ use crate::output::Output;
 use crate::output::OutputFormat;
 use crate::render::text::format::count;
 use rebound_batch::verify::RunSpec;
+pub use svg::render as render_svg;
 
 /// Options for rendering a diagram.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -78,16 +80,22 @@ pub fn print(
     out.text(&text)
 }
 
-/// The SVG diagrams of one client's story.
+/// The diagrams of one client's story.
 pub struct StoryDiagram {
     /// The client's name, or `None` if no client was affected.
     pub client: Option<String>,
     /// The part that a page shows first.
-    pub main: String,
+    pub main: SequenceDiagram,
     /// The start of the run, if `main` opens later.
-    pub earlier: Option<String>,
+    pub earlier: Option<SequenceDiagram>,
     /// The rows that lead to the promotion, if `main` ends before it.
-    pub failover: Option<String>,
+    pub failover: Option<SequenceDiagram>,
+}
+
+impl StoryDiagram {
+    pub fn parts_mut(&mut self) -> impl Iterator<Item = &mut SequenceDiagram> {
+        chain!([&mut self.main], &mut self.earlier, &mut self.failover)
+    }
 }
 
 /// The row limit of each diagram of a story. The timeline shows the rest.
@@ -109,12 +117,12 @@ pub fn story(
     let diagram = builder.finish(report, None);
 
     let start = excerpt::opening_row(&diagram, client, report);
-    let render = |range| svg::render(&excerpt::of(&diagram, range, STORY_ROWS));
+    let part = |range| excerpt::of(&diagram, range, STORY_ROWS);
     Ok(StoryDiagram {
         client: client.map(|client| case.names().client(client)),
-        main: render(start..diagram.rows.len()),
-        earlier: (start > 0).then(|| render(0..start)),
-        failover: excerpt::failover_rows(&diagram, start + STORY_ROWS, STORY_ROWS).map(render),
+        main: part(start..diagram.rows.len()),
+        earlier: (start > 0).then(|| part(0..start)),
+        failover: excerpt::failover_rows(&diagram, start + STORY_ROWS, STORY_ROWS).map(part),
     })
 }
 

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use rebound_sim::scenario::escape;
 
 use super::rich_text::split_at_code;
-use super::{Block, Cell, Document, HeadingLevel, ListMarker, RichText, Table};
+use super::{Block, Cell, Document, HeadingLevel, ListMarker, RichText, Table, figure};
 use crate::output::{Style, sanitize};
 use crate::render::text::table::TextAlign;
 
@@ -19,23 +19,38 @@ const RESERVED_IDS: [&str; 2] = ["main", "data"];
 
 impl Document {
     pub fn html(&self) -> Markup {
-        let mut writer = HtmlWriter {
-            ids: RESERVED_IDS.map(str::to_owned).into(),
-            section: String::new(),
-        };
-        writer.document(self)
+        HtmlWriter::new().document(self)
+    }
+
+    /// Returns links to its sections, for a page that has no heading above them but its title.
+    pub fn contents(&self) -> Document {
+        let mut writer = HtmlWriter::new();
+        writer.document(self);
+        figure(html! {
+            nav.contents aria-label="Contents" { ul {
+                @for (id, name) in &writer.sections {
+                    li { a href={ "#" (id) } { (prose(name)) } }
+                }
+            } }
+        })
     }
 }
 
 /// The state that gives each heading of a page a unique ID.
 struct HtmlWriter {
     ids: BTreeSet<String>,
-    /// The ID of the current section. It begins those of its subsections, which keeps them stable
-    /// when other sections are added.
-    section: String,
+    /// The ID and the name of each section so far.
+    sections: Vec<(String, String)>,
 }
 
 impl HtmlWriter {
+    fn new() -> HtmlWriter {
+        HtmlWriter {
+            ids: RESERVED_IDS.map(str::to_owned).into(),
+            sections: Vec::new(),
+        }
+    }
+
     fn document(&mut self, document: &Document) -> Markup {
         let blocks = document.flattened();
         let is_same_kind = |block: &&Block, next: &&Block| {
@@ -63,24 +78,30 @@ impl HtmlWriter {
             Block::Heading(HeadingLevel::Title, text) => html! { h1 { (spans(text, literal)) } },
             Block::Heading(HeadingLevel::Section, text) => {
                 let id = self.reserve_id(&text.plain());
-                self.section.clone_from(&id);
+                self.sections.push((id.clone(), text.plain()));
                 html! { "\n" h2 id=(id) { a.anchor href={ "#" (id) } { (spans(text, prose)) } } }
             }
             Block::Heading(HeadingLevel::Subsection, text) => {
-                let id = self.reserve_id(&format!("{} {}", self.section, text.plain()));
+                // The section's ID keeps this one stable when other sections are added.
+                let section = self.sections.last().map_or("", |(id, _)| id);
+                let id = self.reserve_id(&format!("{section} {}", text.plain()));
                 html! { "\n" h3 id=(id) { a.anchor href={ "#" (id) } { (spans(text, prose)) } } }
             }
             Block::Paragraph(text, _) => html! { p { (spans(text, prose)) } "\n" },
-            // The button appears only if scripts are enabled.
             Block::Command(text) => html! {
-                p.command {
-                    code { (escape(text)) }
-                    button.copy.no-print type="button" hidden aria-label={ "Copy: " (escape(text)) } { "Copy" }
-                }
-                "\n"
+                p.command { code { (escape(text)) } (copy_button(text)) } "\n"
             },
-            Block::Lines(text) | Block::Script(text) => {
-                html! { pre.quotation { (sanitize::lines(text, &[])) } "\n" }
+            Block::Lines(text) => html! { pre.quotation { (sanitize::lines(text, &[])) } "\n" },
+            Block::Script(text) => {
+                // A script with escaped characters would not do the same.
+                let shown = sanitize::lines(text, &[]);
+                html! {
+                    div.script {
+                        pre.quotation { (shown) }
+                        @if shown == **text { (copy_button("the script")) }
+                    }
+                    "\n"
+                }
             }
             Block::Fact { label, value, .. } => html! {
                 dt { (escape(label.plain().trim())) } dd { (self.document(value)) }
@@ -120,6 +141,13 @@ pub fn anchor(heading: &str) -> String {
     name.to_lowercase().chars().take(MAX_ID_CHARS).collect()
 }
 
+/// Renders a button that copies the element before it. It appears only if scripts are enabled.
+fn copy_button(what: &str) -> Markup {
+    html! {
+        button.copy.no-print type="button" hidden aria-label={ "Copy: " (escape(what)) } { "Copy" }
+    }
+}
+
 fn literal(text: &str) -> Markup {
     html! { (escape(text)) }
 }
@@ -145,6 +173,9 @@ fn spans(text: &RichText, render: fn(&str) -> Markup) -> Markup {
                 a id=[&span.id] href=[&span.link] { (words) }
             } @else {
                 (words)
+            }
+            @if span.is_command && let Some(["", command, ""]) = split_at_code(&span.words) {
+                (copy_button(command))
             }
         }
     }

@@ -18,6 +18,8 @@ pub(super) struct TextSpan {
     pub link: Option<String>,
     /// The ID by which other links of a page lead here.
     pub id: Option<String>,
+    /// True if the words are a command in backticks, which a page offers to copy.
+    pub is_command: bool,
 }
 
 impl RichText {
@@ -36,6 +38,15 @@ impl RichText {
     /// Returns `words` in the colour of `verdict`, if there is one.
     pub fn verdict(verdict: impl Into<Option<Verdict>>, words: impl Into<String>) -> RichText {
         RichText::styled(verdict.into().map(Style::of_verdict), words)
+    }
+
+    /// Returns a command within a sentence.
+    pub fn command(command: &str) -> RichText {
+        RichText(vec![TextSpan {
+            words: format!("`{command}`"),
+            is_command: true,
+            ..TextSpan::default()
+        }])
     }
 
     pub fn linked_to(mut self, address: &str) -> RichText {

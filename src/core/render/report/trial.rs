@@ -18,10 +18,10 @@ use crate::render::text::format::count;
 use crate::render::text::row::{RowFact, SharedExplanation, TrialRow};
 use crate::render::text::trial::TrialTable;
 
-/// Executes a run again for its chart and its diagram, unless the user has pressed Ctrl-C.
-pub fn chart(case: Option<&RunSpec>) -> Document {
+/// Executes a run of `row` again for its chart and its diagram, unless the user has pressed Ctrl-C.
+pub fn chart(case: Option<&RunSpec>, row: &TrialRow) -> Document {
     match case {
-        Some(case) if !interrupted() => run::excerpt(case)
+        Some(case) if !interrupted() => run::excerpt(case, row.tone)
             .unwrap_or_else(|why| paragraph(format!("This run has no chart: {}", why.message))),
         _ => Document::default(),
     }

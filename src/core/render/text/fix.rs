@@ -4,13 +4,11 @@ use std::iter::once;
 
 use itertools::Itertools;
 use rebound_advice::report::{FindingFix, FixStatus, SuggestedScenarioChange};
-use rebound_advice::steps::{RunbookAction, RunbookStep};
 
 use super::recipe;
 use crate::output::ReportView;
-use crate::render::document::{
-    self, Document, ListMarker, RichText, gap, labelled, line, lines, paragraph, wide_paragraph,
-};
+use crate::render::document::{self, Document, RichText, gap, labelled, lines, paragraph};
+use crate::render::steps::numbered_steps;
 
 /// The column of the text that follows the label `fix`.
 const COLUMN: usize = 5;
@@ -93,31 +91,9 @@ pub fn steps(change: &SuggestedScenarioChange) -> Document {
         if !runbook.preconditions.is_empty() {
             text += paragraph(format!("Needs: {}", runbook.preconditions.join(" ")));
         }
-        text += numbered_steps(&runbook.abridged_steps(&[]));
+        text += numbered_steps(&runbook.abridged_steps(&[]), None);
     }
     text
-}
-
-/// Returns a list in which each step lists its actions and its rule for a stop.
-pub fn numbered_steps(steps: &[RunbookStep]) -> Document {
-    let mut list = Document::default();
-    for (number, step) in (1..).zip(steps) {
-        let mut body = paragraph(format!("{}:", step.on));
-        for action in &step.actions {
-            // A command stays on one line, so that it can be copied.
-            let text = if matches!(action, RunbookAction::Run { .. }) {
-                line(action.to_string())
-            } else {
-                wide_paragraph(action.to_string())
-            };
-            body += text.item(ListMarker::Dash);
-        }
-        if let Some(next) = &step.at_stop {
-            body += wide_paragraph(RichText::bold("At a stop: ") + next).item(ListMarker::Dash);
-        }
-        list += body.item(ListMarker::Number(number));
-    }
-    list
 }
 
 /// Returns the edits of a scenario's file: sentences, each with any lines to copy.

@@ -4,6 +4,7 @@ use rebound_cli::output::ReportView;
 use rebound_cli::render::document::{Document, heading, list, paragraph, paragraphs};
 use rebound_cli::render::report::trial;
 use rebound_cli::render::text::recipe;
+use rebound_cli::render::text::row::TrialRow;
 use rebound_real_jobs::program_test::{FailoverResult, TestReport};
 
 use crate::render::text::suite::{self, ExplanationDetail};
@@ -19,7 +20,9 @@ pub fn body(view: ReportView, report: &TestReport) -> Document {
     for program in &report.programs {
         let table = suite::program_table(report, program, ExplanationDetail::Full);
         body += has_several.then(|| heading(&program.name));
-        body += trial::table(view, &table, |index| details(&program.failovers[index]));
+        body += trial::table(view, &table, |index| {
+            details(&program.failovers[index], &table.rows[index])
+        });
     }
 
     let notes = suite::legend(report, ExplanationDetail::Full).chain(suite::notes(report));
@@ -28,6 +31,6 @@ pub fn body(view: ReportView, report: &TestReport) -> Document {
         + list(notes).below(heading("Notes"))
 }
 
-fn details(result: &FailoverResult) -> Document {
-    paragraph(&result.description) + trial::chart(result.decisive_run.as_ref())
+fn details(result: &FailoverResult, row: &TrialRow) -> Document {
+    paragraph(&result.description) + trial::chart(result.decisive_run.as_ref(), row)
 }

@@ -1,6 +1,7 @@
 //! The formats of generated results agree with each other.
 
 pub mod law;
+mod one_answer;
 mod pages;
 
 use proptest::prelude::*;

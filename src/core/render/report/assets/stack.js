@@ -4,11 +4,14 @@ function stackWideTables() {
   const isPhone = matchMedia("screen and (max-width: 700px)").matches;
   for (const table of document.querySelectorAll("table")) {
     table.classList.remove("stacked");
+    const heads = [...(table.tHead?.rows[0]?.cells ?? [])];
     const room = table.closest(".scroll")?.clientWidth ?? Infinity;
-    if (!isPhone || table.offsetWidth <= room) continue;
+    const hasCutHead = heads.some((head) => head.scrollWidth > head.clientWidth);
+    const fits = table.offsetWidth <= room && !hasCutHead;
+    table.classList.toggle("fits", fits || isPhone);
+    if (fits || !isPhone) continue;
 
-    const heads = table.tHead?.rows[0].cells;
-    for (const cell of table.querySelectorAll("td")) cell.dataset.label = heads?.[cell.cellIndex]?.textContent ?? "";
+    for (const cell of table.querySelectorAll("td")) cell.dataset.label = heads[cell.cellIndex]?.textContent ?? "";
     table.classList.add("stacked");
   }
 }

@@ -1,24 +1,22 @@
 //! The page of a run: the terminal's first screen, the charts, the findings and the timeline.
 
 mod capture;
+mod excerpt;
 mod logs;
 mod overview;
 mod side_by_side;
 mod timeline;
 
 pub use capture::{RunPageCollector, RunPageData, capture, capture_verified};
+pub use excerpt::excerpt;
 pub use side_by_side::{SideBySideRuns, page as side_by_side_page};
 
 use rebound_batch::baseline::FindingWithStatus;
-use rebound_batch::verify::RunSpec;
-use rebound_view::TimeWindow;
 
 use self::capture::RunPageDetails;
-use crate::exit::Failure;
 use crate::output::ReportView;
 use crate::render::document::{Document, heading, paragraph, title};
 use crate::render::html::HtmlPage;
-use crate::render::html::chart::run_figure;
 use crate::render::text::summary::{OneScreenReport, bounces};
 use crate::render::text::{baseline, format, root_cause, run};
 
@@ -58,24 +56,6 @@ pub fn page(data: &RunPageData, since: &[FindingWithStatus]) -> HtmlPage {
 
     let timelines = details.map(|details| (&*report.version, &details.timeline));
     timeline::page(format::run_title(report), body, timelines.into_iter())
-}
-
-/// Executes a run, and renders its chart and its diagram for a row of another page.
-pub fn excerpt(case: &RunSpec) -> Result<Document, Failure> {
-    let no_events = TimeWindow {
-        from: 0,
-        until: Some(0),
-    };
-    let run = capture(&case.recorded()?, no_events)?;
-    let details = run.details.as_ref().map_err(Failure::usage)?;
-
-    let caption = format!(
-        "Seed {}. Faults are shaded. It is one of the row's runs.",
-        case.seed
-    );
-    let chart = (!details.chart.is_empty())
-        .then(|| run_figure(&details.chart, &run.report.scenario, &caption));
-    Ok(Document::from(chart) + overview::story(&details.story))
 }
 
 /// Returns the scenario's description and source.

@@ -5,10 +5,11 @@ use base64::engine::general_purpose::STANDARD;
 use maud::html;
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::escape;
+use rebound_view::diagram::SequenceDiagram;
 
 use super::VIEW;
 use super::capture::RunPageData;
-use crate::render::diagram::StoryDiagram;
+use crate::render::diagram::{StoryDiagram, render_svg};
 use crate::render::document::{Document, figure};
 use crate::render::html::chart::run_figure;
 use crate::render::text::format::{RunOrSweepMetrics, grouped, short_span};
@@ -26,9 +27,9 @@ pub fn render(run: &RunPageData) -> Document {
         && !details.chart.is_empty()
     {
         let caption = if run.report.traffic.is_empty() {
-            "Faults are shaded."
+            ""
         } else {
-            "Faults are shaded. Calls that fail inside a program are not drawn."
+            "Calls that fail inside a program are not drawn."
         };
         overview += run_figure(&details.chart, "The run over time", caption);
     }
@@ -90,11 +91,11 @@ fn key_figures(run: &RunPageData) -> Option<Document> {
 pub fn story(story: &StoryDiagram) -> Document {
     let name = escape(story.client.as_deref().unwrap_or("the servers"));
     let name = format!("What happened to {name}");
-    let image = |label: &str, svg: &str| {
+    let image = |label: &str, diagram: &SequenceDiagram| {
         html! {
             div.scroll tabindex="0" role="group" aria-label=(label) {
-                img alt={ (label) ", as a sequence diagram. The event list below has it as text." }
-                    src={ "data:image/svg+xml;base64," (STANDARD.encode(svg)) };
+                img alt={ (label) ", as a sequence diagram" }
+                    src={ "data:image/svg+xml;base64," (STANDARD.encode(render_svg(diagram))) };
             }
         }
     };
@@ -103,12 +104,12 @@ pub fn story(story: &StoryDiagram) -> Document {
         figure.story {
             figcaption { (name) }
             (image(&name, &story.main))
-            @if let Some(svg) = &story.failover {
+            @if let Some(diagram) = &story.failover {
                 p { "Later, the failover:" }
-                (image("The failover", svg))
+                (image("The failover", diagram))
             }
-            @if let Some(svg) = &story.earlier {
-                details { summary { "Earlier events" } (image(&format!("{name} earlier"), svg)) }
+            @if let Some(diagram) = &story.earlier {
+                details { summary { "Earlier events" } (image(&format!("{name} earlier"), diagram)) }
             }
         }
     })
