@@ -118,6 +118,13 @@ function assertIsInRunbook(command, page) {
   assert.ok(JSON.stringify(page.procedure).includes(JSON.stringify(command)), "it is not in the JSON");
 }
 
+const TEST = "--failover planned -- python3 writer.py";
+
+/** The page of a test offers the options that accept its failures. */
+function assertAccepts(options) {
+  assert.equal(lab.json(`rebound test ${options} ${TEST}`).verdict, "clean");
+}
+
 const PAGES = {
   run: () => lab.page("run", `rebound run ${HANDOVER} --seed 3 --set latency=4ms`),
   "clean run": () => lab.page("clean", `rebound run ${HANDOVER} --version 8.0.1`),
@@ -126,7 +133,7 @@ const PAGES = {
   compare: () => lab.page("compare", `rebound compare ${HANDOVER} --seeds 0..3 --versions 8.0.0-rc1,state-check,8.0.1`),
   check: () => lab.failedCheck(),
   drill: () => lab.page("drill", "rebound drill sentinel.conf --drill quick-restart,split-brain"),
-  test: () => lab.page("test", "rebound test --failover planned -- python3 writer.py"),
+  test: () => lab.page("test", `rebound test ${TEST}`),
 };
 
 for (const [name, make] of Object.entries(PAGES)) {
@@ -138,6 +145,7 @@ for (const [name, make] of Object.entries(PAGES)) {
     assert.ok(all.length > 0);
     for (const offer of all) {
       await t.test(offer.command, () => {
+        if (offer.command.startsWith("--accept ")) return assertAccepts(offer.command);
         if (!offer.command.startsWith("rebound ")) return assertIsInRunbook(offer.command, json);
         const [pattern, check] = CLAIMS.find(([pattern]) => pattern.test(offer.says)) ?? [];
         assert.ok(check, `no check for what the page says: ${offer.says}`);
