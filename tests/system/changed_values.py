@@ -4,7 +4,8 @@
 `drill` gets them as plain files, in a Compose file or in a StatefulSet. The plain servers run in network
 namespaces, each at the address that the sound files give it. That needs root, `ip`, `unshare` and
 `nsenter`. The script fails if too many deployments that do not work get exit code 0 although the files
-show the mistake, or if too many that work get another.
+show the mistake, or if the start of the files fails too many that work. It only counts the other alarms,
+because `drill` also fails for a risk to the data, which the plain servers are not tested for.
 """
 
 import argparse
@@ -229,12 +230,13 @@ def main() -> None:
     false_passes = sum(result.code == 0 for result in broken)
     undecidable = sum(result.code == 0 and result.binds_foreign_address for result in broken)
     unstarted_passes = sum(result.code_without_server == 0 and not result.binds_foreign_address for result in broken)
-    false_alarms = sum(result.code != 0 for result in working)
+    false_alarms = sum("evidence" in result.start for result in working)
     print(
         f"Of {len(broken)} deployments that fail on plain servers, {false_passes} exit with 0. Of those, "
         f"{undecidable} bind an address that their host lacks, which no file shows.\n"
         f"Apart from that kind, {unstarted_passes} exit with 0 without a server.\n"
-        f"Of {len(working)} that work, {false_alarms} do not exit with 0."
+        f"Of {len(working)} that work, {sum(result.code != 0 for result in working)} do not exit with 0, "
+        f"and the start of the files fails {false_alarms}."
     )
 
     has_both = has_decided_each(["passed", "failed"], (result.start.get("result", "") for result in results))

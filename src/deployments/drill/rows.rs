@@ -60,30 +60,6 @@ impl InitReport {
         }
         add_remedies(&mut explanations, drill, &self.advice);
 
-        let mut cells = match drill.figures.as_ref().zip(drill.worst_harm()) {
-            Some((figures, shown)) => {
-                let [_, reads] = shown.outages();
-                vec![
-                    outage_cell(shown.outage()),
-                    outage_cell(reads),
-                    self.loss_cell(figures, shown),
-                ]
-            }
-            None => vec!["-".to_owned(); 3],
-        };
-        if self.notes.has_guessed_settings && drill.figures.is_some() {
-            let causes = &drill.causes;
-            for (cell, cause) in
-                cells
-                    .iter_mut()
-                    .zip([&causes.outage, &causes.outage, &causes.loss])
-            {
-                if !cause.iter().any(RiskCause::needs_no_setting) {
-                    *cell = "unknown".to_owned();
-                }
-            }
-        }
-
         let (result, tone) = self.result_cell(drill);
         let figures = drill.worst_harm();
 
@@ -107,11 +83,21 @@ impl InitReport {
             return ["-"; 3].map(str::to_owned);
         };
         let [_, reads] = harm.outages();
-        [
-            outage_cell(harm.outage()),
-            outage_cell(reads),
-            self.loss_cell(figures, harm),
-        ]
+        let cells = [
+            (outage_cell(harm.outage()), &drill.causes.outage),
+            (outage_cell(reads), &drill.causes.outage),
+            (self.loss_cell(figures, harm), &drill.causes.loss),
+        ];
+
+        cells.map(|(cell, cause)| {
+            let rests_on_guess =
+                self.notes.has_guessed_settings && !cause.iter().any(RiskCause::needs_no_setting);
+            if rests_on_guess {
+                "unknown".to_owned()
+            } else {
+                cell
+            }
+        })
     }
 
     /// Returns the cells of a row. One that rests on another assumption also has the assumed figure.

@@ -131,7 +131,12 @@ impl TrialRun {
     /// (`sentinelStartFailoverIfNeeded`, 8.0.1, sentinel.c). A program is not kept waiting for it.
     pub(crate) fn election_pause(&self) -> Option<Duration> {
         let sentinel = self.plan.sentinel.as_ref()?;
-        let is_open = self.events.has_candidate && self.events.promotions.is_empty();
+
+        // No leader finds a replica that has moved.
+        let mut restarts = self.plan.restart_changes();
+        let is_futile =
+            self.events.has_leader && restarts.any(|(_, changes)| changes.address.is_some());
+        let is_open = self.events.has_candidate && self.events.promotions.is_empty() && !is_futile;
         (is_open && self.plan.programs().is_none())
             .then(|| sentinel.config.failover_timeout.times(2))
     }

@@ -61,6 +61,7 @@ fn a_value_of_a_plain_file_that_leads_nowhere_does_not_pass() {
         ),
         ("replica-announce-port 6380", "", "", 3, "listens on 6379"),
         ("replica-announce-port 6380", "", "--ignore nat", 0, ""),
+        ("bind 10.0.0.HOST 0.0.0.0", "", "", 1, "overlap"),
         (
             "",
             "sentinel announce-port 6379",

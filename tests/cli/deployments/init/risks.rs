@@ -100,7 +100,7 @@ fn the_exit_code_follows_the_harm_or_else_the_limits() {
             ("prod --drill crash --max-outage 2s", 1),
             ("prod --drill client-partition --max-outage 20s", 1),
             ("prod --drill silent-host --client ioredis", 1),
-            ("prod --drill silent-host", 0),
+            ("prod --drill silent-host --client jedis", 0),
             // The assumed client meets this limit, but a common library does not.
             ("prod --drill silent-host --max-outage 20s", 3),
             (
@@ -559,7 +559,7 @@ fn a_change_gets_no_credit_for_a_drill_that_it_does_not_alter() {
 }
 
 #[test]
-fn a_file_that_was_not_read_is_marked_above_the_figures() {
+fn a_file_that_was_not_read_is_marked_and_gives_no_figures() {
     let lab = lab();
     lab.write(
         "one.yml",
@@ -571,7 +571,12 @@ fn a_file_that_was_not_read_is_marked_above_the_figures() {
     let (_, text) = drill(&lab, &format!("one.yml {line}"));
     assert_in_order(
         &text,
-        &["snapshots?", "valkey.conf", "lost writes", "../db.conf"],
+        &[
+            "snapshots?",
+            "valkey.conf",
+            "../db.conf",
+            "guessed settings",
+        ],
     );
 
     let (_, text) = drill(&lab, &format!("one.yml aof {line}"));

@@ -2,7 +2,7 @@
 //!
 //! A value that leads nowhere is a problem. It is only an unknown if the network could forward it.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use itertools::Itertools;
 
@@ -140,6 +140,28 @@ impl DescribedProcess<'_> {
                 line.name
             );
             doubt_forwarding(line, &mismatch, notes);
+        }
+    }
+
+    /// Requires that no two entries of `bind` need the same socket.
+    fn resolve_listeners(&self, notes: &mut ImportNotes) {
+        let Some(line) = self.line("bind") else {
+            return;
+        };
+        let address_of = |word: &String| match word.trim_start_matches('-') {
+            "*" => Some(Ipv4Addr::UNSPECIFIED),
+            word => word.parse().ok(),
+        };
+
+        let mut pairs = line
+            .arguments
+            .iter()
+            .filter_map(address_of)
+            .tuple_combinations();
+        if pairs.any(|(one, other)| one == other || one.is_unspecified() || other.is_unspecified())
+        {
+            let text = "Two addresses of `bind` overlap, so the process exits. Delete one.";
+            notes.problem_at(&line.place, text);
         }
     }
 
@@ -351,6 +373,7 @@ impl DrillServers {
         for process in all.clone() {
             process.resolve_ports(deployment, notes);
             process.resolve_address(notes);
+            process.resolve_listeners(notes);
             process.resolve_bind(all.clone(), notes);
         }
         if all.clone().any(|process| process.announced("ip").is_some()) {
