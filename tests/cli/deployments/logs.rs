@@ -91,6 +91,18 @@ const LINES: &[(&str, &[&str])] = &[
         &[CLOSED],
     ),
     ("could not save the cart: EOF", &[CLOSED]),
+    (
+        "error: EXEC was aborted by redis or connection closed",
+        &["a-transaction-was-aborted"],
+    ),
+    (
+        "ConnectionError: Error 99 connecting to db:6379. Cannot assign requested address.",
+        &["no-local-address"],
+    ),
+    (
+        "NOPERM No permissions to access a channel",
+        &["no-permission"],
+    ),
     ("RedisException: Redis server db:6379 went away", &[CLOSED]),
     (
         "RedisTimeoutException: Timeout awaiting response",
