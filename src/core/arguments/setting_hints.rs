@@ -20,13 +20,6 @@ pub fn key_for(word: &str) -> Option<&'static str> {
     Some(key)
 }
 
-/// Like [`nearest`], but a name with an added word is no typo: `seed-count` does not mean `seed`.
-pub fn correct_typo<'n>(word: &str, names: &[&'n str]) -> Option<&'n str> {
-    let mut names = names.to_vec();
-    names.retain(|name| word.len() <= name.len() + 1);
-    nearest(word, &names)
-}
-
 /// Returns the advice for a parameter of a check, if `key` is the end of exactly one's path.
 pub fn for_check_parameter(key: &str, value: &str) -> Option<String> {
     let schema = scenario::schema();
@@ -109,7 +102,7 @@ fn for_other_name(option: &str, change: &ScenarioOverride) -> Option<String> {
     let key = key_for(written)
         .or_else(|| written.strip_prefix("config."))
         .or_else(|| written.strip_prefix("clients."))
-        .or_else(|| correct_typo(written, &SYNONYMS.map(|(key, _)| key)))?;
+        .or_else(|| nearest(written, &SYNONYMS.map(|(key, _)| key)))?;
     let name = change.name();
     let target = name.strip_suffix(written)?;
     let meant: ScenarioOverride = format!("{target}{key}={}", change.value()).parse().ok()?;

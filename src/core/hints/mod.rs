@@ -11,8 +11,8 @@ mod values;
 
 use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use rebound_sim::scenario::nearest;
 
-use crate::arguments::setting_hints::correct_typo;
 use line::RejectedLine;
 pub use logs::for_log;
 
@@ -46,6 +46,9 @@ pub fn improve(error: &mut clap::Error, program: &Command, words: &[String]) {
         word.and_then(|word| {
             values::for_missing_command(&word).or_else(|| for_misspelt_command(program, &word))
         })
+    } else if error.kind() == ErrorKind::InvalidValue {
+        error.remove(ContextKind::SuggestedValue);
+        for_misspelt_value(error)
     } else if error.kind() == ErrorKind::MissingRequiredArgument {
         line.and_then(|line| values::for_swallowed_input(&line))
     } else if error.kind() == ErrorKind::ArgumentConflict {
@@ -64,6 +67,16 @@ pub fn improve(error: &mut clap::Error, program: &Command, words: &[String]) {
 
 fn for_misspelt_command(program: &Command, word: &str) -> Option<String> {
     let names: Vec<&str> = program.get_subcommands().map(Command::get_name).collect();
-    let name = correct_typo(word, &names)?;
+    let name = nearest(word, &names)?;
     Some(format!("a similar subcommand exists: '{name}'"))
+}
+
+fn for_misspelt_value(error: &clap::Error) -> Option<String> {
+    let word = error.get(ContextKind::InvalidValue)?.to_string();
+    let ContextValue::Strings(values) = error.get(ContextKind::ValidValue)? else {
+        return None;
+    };
+    let names: Vec<&str> = values.iter().map(String::as_str).collect();
+    let name = nearest(&word, &names)?;
+    Some(format!("a similar value exists: '{name}'"))
 }

@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use clap::error::ErrorKind;
 use itertools::Itertools;
 use rebound_batch::files;
-use rebound_sim::scenario::{Plan, ScenarioOverride};
+use rebound_sim::scenario::{Plan, ScenarioOverride, nearest};
 
 use super::line::{RejectedLine, TypedOption, option_names, unknown_argument};
 use crate::arguments::ScenarioSource;
-use crate::arguments::setting_hints::{correct_typo, for_check_parameter, key_for};
+use crate::arguments::setting_hints::{for_check_parameter, key_for};
 
 /// Other names for our options, as other tools or commands have them.
-const SYNONYMS: [(&str, &[&str]); 8] = [
+const SYNONYMS: [(&str, &[&str]); 10] = [
     ("out", &["output"]),
     ("jobs", &["threads", "parallel", "workers"]),
     ("max-time", &["timeout", "time-limit"]),
@@ -21,6 +21,8 @@ const SYNONYMS: [(&str, &[&str]); 8] = [
     ("summary", &["markdown"]),
     ("client", &["library"]),
     ("scenarios", &["scenario"]),
+    ("version", &["behaviour", "behavior"]),
+    ("versions", &["behaviours", "behaviors"]),
 ];
 
 /// The commands that do the same job for one seed, many seeds and several versions.
@@ -80,7 +82,7 @@ fn as_typo(line: &RejectedLine<'_>, option: &TypedOption<'_>) -> Option<String> 
     rename(
         line,
         option,
-        correct_typo(option.name, &option_names(line.command))?,
+        nearest(option.name, &option_names(line.command))?,
     )
 }
 

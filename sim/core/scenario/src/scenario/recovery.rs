@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::error::FieldError;
 use super::json_path::{RemovedJsonValue, remove, split_index, strip_key};
-use rebound_server::text::nearest;
+use rebound_server::text::lookalike;
 
 /// The maximum number of times that a document is validated again.
 const MAX_ROUNDS: usize = 50;
@@ -53,7 +53,7 @@ fn dependent_paths(path: &str) -> Vec<String> {
     } else if !path.contains('.') {
         // An unknown section may be a misspelling of one that others need.
         let sections = [&["name"][..], &DEPENDENTS.map(|(section, _)| section)].concat();
-        pattern = nearest(path, &sections).unwrap_or(path).to_owned();
+        pattern = lookalike(path, &sections).unwrap_or(path).to_owned();
     }
 
     let entry = DEPENDENTS

@@ -20,4 +20,4 @@ pub use secrets::{
     words_before_credentials,
 };
 pub use shell::{shell_path, shell_word};
-pub use suggest::{hint, nearest, no_such, quoted};
+pub use suggest::{hint, lookalike, nearest, no_such, quoted};

@@ -15,8 +15,38 @@ pub fn quoted(text: &str) -> String {
     }
 }
 
-/// Returns the name with the smallest edit distance to `wanted`, if it is a plausible typo.
+/// Returns the name of which `wanted` is a misspelling. A name with a further word, another word or
+/// another number means something else, however alike it looks.
 pub fn nearest<'n>(wanted: &str, names: &[&'n str]) -> Option<&'n str> {
+    let start: String = wanted.chars().take(LONGEST_TEXT).collect();
+    let wanted = normalize(&start);
+    let typos = names
+        .iter()
+        .filter_map(|name| Some((count_typos(&wanted, &normalize(name))?, *name)));
+    typos.min_by_key(|(typos, _)| *typos).map(|(_, name)| name)
+}
+
+/// Returns the edit distance of two normalized names, if they can be meant as the same.
+fn count_typos(wanted: &str, name: &str) -> Option<usize> {
+    let digits = |text: &str| -> String { text.chars().filter(char::is_ascii_digit).collect() };
+    if digits(wanted) != digits(name) {
+        return None;
+    }
+
+    let is_typo = |(typed, word): (&str, &str)| {
+        let length = typed.len().max(word.len());
+        let distance = strsim::damerau_levenshtein(typed, word);
+        distance == 0 || (length > 1 && distance <= (length / 4).max(1))
+    };
+    let has_same_words = wanted.split('-').count() == name.split('-').count()
+        && wanted.split('-').zip(name.split('-')).all(is_typo);
+    let has_same_letters = wanted.replace('-', "") == name.replace('-', "");
+    (has_same_words || has_same_letters).then(|| strsim::damerau_levenshtein(wanted, name))
+}
+
+/// Returns a name that looks like `wanted`, whatever it means. It is for guesses that no message
+/// prints, such as whether a setting may hold a password.
+pub fn lookalike<'n>(wanted: &str, names: &[&'n str]) -> Option<&'n str> {
     let start: String = wanted.chars().take(LONGEST_TEXT).collect();
     let wanted = normalize(&start);
     names
@@ -74,13 +104,27 @@ mod tests {
     fn only_plausible_typos_get_a_suggestion() {
         let names = ["failover-in-progress", "waiting-for-sync", "no-failover"];
         assert_eq!(nearest("no_failover", &names), Some("no-failover"));
-        assert_eq!(nearest("waiting", &names), Some("waiting-for-sync"));
+        assert_eq!(nearest("nofailover", &names), Some("no-failover"));
         assert_eq!(
             nearest("Failover-in-progres", &names),
             Some("failover-in-progress")
         );
         assert_eq!(nearest("quux", &names), None);
         assert_eq!(nearest("", &names), None);
+    }
+
+    #[test]
+    fn a_name_with_another_meaning_is_not_suggested() {
+        for (wanted, name) in [
+            ("all", "all-pods-restart"),
+            ("seed-count", "seed"),
+            ("handover-fast", "handover-slow"),
+            ("max-replicas-to-write", "min-replicas-to-write"),
+            ("node-3", "node-2"),
+            ("d", "a"),
+        ] {
+            assert_eq!(nearest(wanted, &[name]), None, "{wanted}");
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The passwords in the settings of `server_config`.
 
-use rebound_server::text::{is_password_setting, nearest};
+use rebound_server::text::{is_password_setting, lookalike};
 use serde_json::Value;
 
 use super::placeholders::{WrittenPassword, variable_in};
@@ -33,7 +33,7 @@ pub(super) fn replace_passwords(value: &mut Value, replace: &mut PasswordReplace
 /// Returns whether `name` is a setting for a password, even a mistyped one, whose line a real server
 /// quotes in its refusal.
 fn resembles_password_setting(name: &str) -> bool {
-    is_password_setting(name) || nearest(name, &COMMON_PASSWORD_SETTINGS).is_some()
+    is_password_setting(name) || lookalike(name, &COMMON_PASSWORD_SETTINGS).is_some()
 }
 
 /// Replaces the passwords in the value of the setting `name`, which is one line or a list of lines.

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 
 use super::error::FieldError;
 use super::json_path::{join, split_index, strip_key};
-use rebound_server::text::{nearest, quoted};
+use rebound_server::text::{lookalike, quoted};
 use rebound_stored::migrations::scenario_format::ScenarioNotation;
 
 pub use manifest::ManifestNode;
@@ -261,7 +261,7 @@ pub fn is_unrelated_yaml(text: &str) -> bool {
     };
     let has = |key: &&str| keys.contains(key);
     // `name` and `nodes` are the required fields, so one of them survives a single typo.
-    let is_misspelt = |key: &&str| nearest(key, &["nodes"]).is_some();
+    let is_misspelt = |key: &&str| lookalike(key, &["nodes"]).is_some();
     let is_named_scenario = has(&"name") && (keys.len() == 1 || keys.iter().any(is_misspelt));
     has(&"apiVersion") || !(is_named_scenario || DISTINCTIVE_FIELDS.iter().any(has))
 }

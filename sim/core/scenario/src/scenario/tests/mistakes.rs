@@ -45,14 +45,14 @@ fn names_that_do_not_exist() {
     check_mistakes(
         r#"
         /nam | 1 | nam | unknown field "nam" & nearest: "name"
-        /version | "8.0.0-rc11" | version | no version & nearest: "8.0.0-rc1"
+        /version | "8.0.0-rcc1" | version | no version & nearest: "8.0.0-rc1"
         /nodes/1/replica_off | "old" | nodes[1].replica_off | nearest: "replica_of"
         /nodes/1/replica_of | "odl" | nodes[1].replica_of | no node "odl" (nearest: "old"; nodes are "old", "new")
         /version | "8.0.1+target-hold" | version | no remedy "target-hold" & nearest: "target-holds"
         /version | "8.0.1+merged" | version | 8.0.1 includes "merged"
         /nodes/1/version | "8.0.1+bounce-guard" | nodes[1].version | a client rule
         /expect/- | {"verdict": "clean", "versions": ["none+state-check+pause-first", "combined"]} | expect[0].versions[1] | second expectation for "combined"
-        /nodes/1/version | "pause" | nodes[1].version | nearest: "pause-first"
+        /nodes/1/version | "pause-frist" | nodes[1].version | nearest: "pause-first"
         /nodes/1/config | {"repl_timeout": "1s"} | nodes[1].config.repl_timeout | nearest: "repl-timeout"
         /config | {"maxclient": 1} | config.maxclient | unknown field "maxclient" & nearest: "maxclients"
         /clients/0/start | "nwe" | clients[0].start | nearest: "new"

@@ -511,7 +511,7 @@ mod tests {
             ),
             ("8.0.1+", &["no remedy \"\"", "\"bounce-guard\""]),
             (
-                "8.0.1 but pause-lifted-earlier",
+                "8.0.1 but pause-lifted-erly",
                 &["no defect", "nearest: \"pause-lifted-early\""],
             ),
             (
