@@ -1,5 +1,6 @@
 //! Describes a run's events as text, in full or as a ten-line summary.
 
+use rebound_engine::Time;
 use rebound_sim::results::Finding;
 use rebound_view::{NarratingSink, StoryFilter, StoryKind, StoryLine};
 
@@ -63,13 +64,5 @@ pub(crate) fn summarise(story: Vec<StoryLine>) -> Vec<StoryLine> {
 
 /// Returns the story line that marks a cause.
 pub(crate) fn mark_at(at_ns: u64, words: String) -> StoryLine {
-    StoryLine {
-        at_ns,
-        kind: StoryKind::Cause,
-        who: "chance".to_owned(),
-        other: None,
-        command: None,
-        bounce: false,
-        words,
-    }
+    StoryLine::new(Time(at_ns), StoryKind::Cause, "chance", words)
 }

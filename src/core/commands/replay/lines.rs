@@ -59,6 +59,8 @@ pub(super) fn append_json(line: &StoryLine, json: &mut String) {
         other,
         command,
         bounce,
+        outcome,
+        target,
         words,
     } = line;
     let mut digits = itoa::Buffer::new();
@@ -77,11 +79,21 @@ pub(super) fn append_json(line: &StoryLine, json: &mut String) {
 
     json.push_str(r#","command":"#);
     json.push_str(command.map_or("null", |number| digits.format(number)));
-    if *bounce {
-        json.push_str(r#","bounce":true,"words":"#)
+    json.push_str(if *bounce {
+        r#","bounce":true"#
     } else {
-        json.push_str(r#","bounce":false,"words":"#)
+        r#","bounce":false"#
+    });
+    if let Some(outcome) = outcome {
+        json.push_str(r#","outcome":"#);
+        append_string(outcome, json);
     }
+    if let Some(target) = target {
+        json.push_str(r#","target":"#);
+        append_string(target, json);
+    }
+
+    json.push_str(r#","words":"#);
     append_string(words, json);
     json.push_str("}\n");
 }
@@ -113,6 +125,8 @@ mod tests {
                 other: (number % 3 > 0).then(|| format!("{char}/0")),
                 command: (number % 5 > 0).then_some(number),
                 bounce: number % 2 > 0,
+                outcome: (number % 7 > 0).then(|| "served".into()),
+                target: (number % 11 > 0).then(|| format!("{char}.example")),
                 words: format!("receives {char} from old"),
             };
             let mut json = String::new();

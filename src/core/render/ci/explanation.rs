@@ -338,6 +338,8 @@ mod tests {
                 other: None,
                 command: None,
                 bounce: false,
+                outcome: None,
+                target: None,
                 words: String::new(),
             })
         };

@@ -527,6 +527,8 @@ fn marks_of_the_cause_stand_in_the_story() {
         other: None,
         command: None,
         bounce: false,
+        outcome: None,
+        target: None,
         words: "DECIDES".to_owned(),
     };
     let mut recording = Recording::new(&case, until(1_400)).expect("no panic");

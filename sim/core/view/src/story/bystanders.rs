@@ -253,6 +253,8 @@ impl EventGroup {
             who: name_hosts(run, run.names(), &self.subjects, subject),
             words: phrase.sentence(self.subjects.len() > 1, &objects(run.names().quoted())),
             other: (self.objects.len() == 1).then(|| objects(run.names())),
+            outcome: None,
+            target: None,
             ..self.first_line.clone()
         }
     }

@@ -17,6 +17,8 @@ mod stream_folding;
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -31,7 +33,7 @@ use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::scenario::{DisplayNames, HostRole, escape};
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{NodeId, ServerEvent};
+use rebound_sim::valkey::{Addr, GateVerdict, NodeId, ServerEvent};
 use sentences::EventSentenceWriter;
 pub(crate) use sentences::is_handshake;
 pub use sink::{NarratingSink, StoryLineOutput};
@@ -191,6 +193,14 @@ pub struct StoryLine {
     pub command: Option<u32>,
     /// True for a redirect to a node that has already redirected the command.
     pub bounce: bool,
+    /// The outcome of the command that the line ends: `served`, or the code under which `errors` of
+    /// a run counts it, such as `READONLY` or `TIMEOUT`. Missing in other lines.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcome: Option<Cow<'static, str>>,
+    /// The node or the host name that a redirect names, in the lines in which a server sends that
+    /// redirect and a client acts on it. Missing in other lines.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target: Option<String>,
     /// The rest of the sentence, to be read after `who`.
     pub words: String,
 }
@@ -205,6 +215,8 @@ impl StoryLine {
             other: None,
             command: None,
             bounce: false,
+            outcome: None,
+            target: None,
             words,
         }
     }
@@ -222,7 +234,9 @@ struct EventFilterKey {
 pub(crate) struct StoryLineBuffer {
     line: StoryLine,
     /// Keeps the allocation of `other` while the line has none.
-    spare: String,
+    spare_other: String,
+    /// Does the same for `target`.
+    spare_target: String,
 }
 
 impl Default for StoryLineBuffer {
@@ -230,7 +244,8 @@ impl Default for StoryLineBuffer {
         let line = StoryLine::new(Time::ZERO, StoryKind::Node, "", String::with_capacity(64));
         StoryLineBuffer {
             line,
-            spare: String::new(),
+            spare_other: String::new(),
+            spare_target: String::new(),
         }
     }
 }
@@ -492,6 +507,48 @@ fn new_line(run: &RunState, record: &Record, scope: &EventFilterKey, condensed: 
     line_buffer.line
 }
 
+/// Sets an optional field of a line. While the field is empty, `spare` keeps its allocation.
+fn overwrite(field: &mut Option<String>, value: Option<&str>, spare: &mut String) {
+    if let Some(value) = value {
+        let text = field.get_or_insert_with(|| std::mem::take(spare));
+        text.clear();
+        text.push_str(value);
+    } else if let Some(text) = field.take() {
+        *spare = text;
+    }
+}
+
+/// Returns the address in the redirect that a server sends or a client acts on.
+fn redirect_target(names: DisplayNames<'_>, event: &Event) -> Option<Addr> {
+    match *event {
+        Event::Node(
+            _,
+            ServerEvent::Gate {
+                verdict: GateVerdict::Redirected(_, to),
+                ..
+            },
+        )
+        | Event::Client(_, ClientEvent::Ignored { to, .. }) => Some(to),
+        Event::Client(
+            client,
+            ClientEvent::Hop {
+                command, hops, to, ..
+            },
+        ) => {
+            // The hop of a real client leads to where it went, whatever the redirect said.
+            let observed = names
+                .visit()
+                .and_then(|clients| clients.command_hops(client, command).get(hops as usize - 1));
+            Some(observed.map_or(to, |hop| hop.named))
+        }
+        Event::Net(_)
+        | Event::Node(..)
+        | Event::Client(..)
+        | Event::Sentinel { .. }
+        | Event::Fault { .. } => None,
+    }
+}
+
 /// Overwrites `line_buffer` with the line for `record`, reusing its strings.
 fn write_line(
     run: &RunState,
@@ -500,19 +557,25 @@ fn write_line(
     condensed: bool,
     line_buffer: &mut StoryLineBuffer,
 ) {
-    let StoryLineBuffer { line, spare } = line_buffer;
+    let StoryLineBuffer {
+        line,
+        spare_other,
+        spare_target,
+    } = line_buffer;
     line.at_ns = record.at.nanos();
     line.kind = scope.kind;
     line.who.clear();
     line.who.push_str(run.host_name(scope.subject));
 
-    // A line without another host keeps that string's allocation in `spare`.
-    if let Some(host) = scope.other_host {
-        let other = line.other.get_or_insert_with(|| std::mem::take(spare));
-        other.clear();
-        other.push_str(run.host_name(host));
-    } else if let Some(other) = line.other.take() {
-        *spare = other;
+    let other = scope.other_host.map(|host| run.host_name(host));
+    overwrite(&mut line.other, other, spare_other);
+    let target = redirect_target(run.names(), &record.event);
+    let target = target.map(|address| run.names().host_at(address));
+    overwrite(&mut line.target, target, spare_target);
+
+    line.outcome = None;
+    if let Event::Client(_, ClientEvent::Ended { outcome, .. }) = record.event {
+        line.outcome = Some(outcome.code().unwrap_or("served").into());
     }
 
     (line.command, line.bounce) = match record.event {

@@ -314,6 +314,7 @@ impl RepeatedEventCondenser {
             );
             lines.push(StoryLine {
                 other: None,
+                target: None,
                 words,
                 ..line
             });

@@ -124,6 +124,8 @@ impl RateLimitedReplyPrinter {
             other: Some(server.to_owned()),
             command: None,
             bounce: false,
+            outcome: None,
+            target: None,
             words,
         })
     }
