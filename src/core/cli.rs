@@ -4,12 +4,10 @@ use std::io::{IsTerminal, Write, stdout};
 use std::num::{IntErrorKind, ParseIntError};
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::LazyLock;
 
 use clap::builder::StyledStr;
 use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use itertools::Itertools;
-use rebound_sim::results::MODEL;
 use rebound_sim::scenario::escape;
 
 use crate::arguments::paths::{CommandPaths, PathRole, role};
@@ -26,18 +24,12 @@ use crate::output::{
 };
 use crate::parts;
 
-/// The text of `--version`. A release is a commit, so the package's version alone says little.
-static VERSION: LazyLock<String> = LazyLock::new(|| {
-    let commit = parts::built_commit().map_or(String::new(), |commit| format!(", commit {commit}"));
-    format!("{} (model {MODEL}{commit})", env!("CARGO_PKG_VERSION"))
-});
-
 /// A deterministic simulator of Valkey failovers that finds redirect loops
 #[derive(Parser)]
 #[command(
     name = "rebound",
     bin_name = "rebound",
-    version = VERSION.as_str(),
+    version = parts::RELEASE.as_str(),
     subcommand_required = true,
     after_help = "Exit codes: 0 clean, 1 flagged, 2 bad usage or input, 3 inconclusive, \
                   4 nothing ran, 5 nondeterminism detected, 6 a regression drifted, \

@@ -64,6 +64,16 @@ fn commands(words: &[String], file: &str, size: &[String]) -> (String, String) {
     (record, compare)
 }
 
+/// Returns this invocation as a command for a shell, without its secrets.
+pub(crate) fn typed_command() -> String {
+    let mut passwords = 0;
+    let words = typed_words();
+    let mut quoted = words
+        .iter()
+        .map(|word| quote_without_secrets(word, &mut passwords));
+    format!("rebound {}", quoted.join(" "))
+}
+
 /// Quotes `word` so that the shell takes each secret from a variable. `passwords` counts those that
 /// had no name.
 fn quote_without_secrets(word: &str, passwords: &mut usize) -> String {

@@ -5,9 +5,10 @@
 
 mod command;
 
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 
 use clap::{Arg, Command};
+use rebound_sim::results::MODEL;
 use schemars::Schema;
 
 pub use self::command::PartCommand;
@@ -82,3 +83,9 @@ pub fn add_arguments(subcommand: Command) -> Command {
         .hide(true);
     subcommand.disable_help_flag(true).arg(anything)
 }
+
+/// The text of `--version`. A release is a commit, so the package's version alone says little.
+pub(crate) static RELEASE: LazyLock<String> = LazyLock::new(|| {
+    let commit = built_commit().map_or(String::new(), |commit| format!(", commit {commit}"));
+    format!("{} (model {MODEL}{commit})", env!("CARGO_PKG_VERSION"))
+});

@@ -275,6 +275,6 @@ fn a_comparison_gives_no_length_to_an_outage_that_never_ends() {
     ] {
         let text = unwrapped(&lab.shell(&format!("rebound compare dead.yaml {rows} --seeds 6")));
         assert!(text.contains("without end"), "{text}");
-        assert!(!text.contains("Lower: read outage"), "{text}");
+        assert!(!text.contains("Lower: mean read outage"), "{text}");
     }
 }

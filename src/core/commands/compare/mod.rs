@@ -17,6 +17,7 @@ use rebound_sim::results::WriteCounts;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
+use crate::arguments::baseline_recipe::typed_command;
 use crate::arguments::ci::CiSummaryArgument;
 use crate::arguments::{
     JobsArgument, OverrideArguments, ProgramArguments, RealServerArguments, SeedArguments,
@@ -26,10 +27,11 @@ use crate::commands::real::REAL_JOBS;
 use crate::exit::{Exit, Failure};
 use crate::interrupts::{enable_graceful_stop, interrupted};
 use crate::output::{Output, ReportView, print_message};
+use crate::parts::RELEASE;
 use crate::render::document::{Document, gap, line};
 use crate::render::html;
 use crate::render::report::{self, ReportDocument, compare};
-use crate::render::text::comparison::rows;
+use crate::render::text::comparison::{provenance, rows};
 use crate::render::text::programs;
 use crate::render::text::summary::coverage;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
@@ -324,7 +326,13 @@ impl TableFormatArgument {
         summary: &CiSummaryArgument,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
-        let markdown = |view| document(view, report, warnings, notice).markdown_file();
+        let markdown = |view: ReportView| {
+            let mut text = document(view, report, warnings, notice);
+            if !view.is_quiet {
+                text += provenance::section(report, &RELEASE, &typed_command());
+            }
+            text.markdown_file()
+        };
         out.report(report, |out| match (self.table, &report.variants) {
             (TableFormat::Terminal, _) => {
                 document(out.view(), report, warnings, notice).text(out.view())

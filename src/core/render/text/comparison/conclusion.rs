@@ -68,7 +68,7 @@ fn largest_change(scenario: &ScenarioComparison) -> Option<String> {
         .filter_map(|(column, metric)| Some((column, metric, against_first(column, metric)?)))
         .max_by_key(|(.., by)| by.mean.abs() as u64)?;
     Some(format!(
-        "Under {}, the {} of a run is {} {} than under {}.",
+        "Under {}, the {} of a run is on average {} {} than under {}.",
         column.version,
         metric.words(),
         mean(metric.unit(), by.mean.abs()),
@@ -292,7 +292,8 @@ fn describe_cost(
 
         let more = change(metric, difference.mean);
         Some(match metric.unit() {
-            MetricUnit::Runs | MetricUnit::Nanos => format!("{} {more}", metric.words()),
+            MetricUnit::Runs => format!("{} {more}", metric.words()),
+            MetricUnit::Nanos => format!("{} {more} on average", metric.words()),
             MetricUnit::Count => format!("{} {more} per run", metric.words()),
         })
     };

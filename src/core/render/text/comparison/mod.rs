@@ -2,6 +2,7 @@
 
 pub mod conclusion;
 pub mod harms;
+pub mod provenance;
 pub mod rows;
 pub mod standings;
 pub mod variants;

@@ -133,11 +133,12 @@ impl RankedRow<'_> {
             if groups.any(|group| group.endless.contains(metric.name())) {
                 return Some(format!("{} {ENDLESS}", name(metric)));
             }
-            let figure = match metric.unit() {
-                MetricUnit::Nanos => spread(results, metric).max,
-                MetricUnit::Runs | MetricUnit::Count => sum(results, metric),
+            let (figure, bound) = match metric.unit() {
+                MetricUnit::Nanos => (spread(results, metric).max, "up to "),
+                MetricUnit::Runs | MetricUnit::Count => (sum(results, metric), ""),
             };
-            (figure > 0).then(|| format!("{} {}", name(metric), value(metric.unit(), figure)))
+            let text = value(metric.unit(), figure);
+            (figure > 0).then(|| format!("{} {bound}{text}", name(metric)))
         };
         let mut costs: Vec<String> = COSTS.into_iter().filter_map(cost).collect();
         if self.harm.allows_stale_reads && sum(results, Metric::StaleReads) == 0 {

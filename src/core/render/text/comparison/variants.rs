@@ -217,7 +217,7 @@ fn notes(
             Some(estimate) if verbose => format!(" ({})", difference(metric, estimate)),
             _ => String::new(),
         };
-        Some(format!("{} {from} to {to}{interval}", name(metric)))
+        Some(format!("mean {} {from} to {to}{interval}", name(metric)))
     };
     let list = |heading: &str, effect: VariantMetricVerdict, among: &[Metric]| {
         let affected = among
