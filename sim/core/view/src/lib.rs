@@ -18,6 +18,7 @@ mod focus;
 mod format;
 pub mod journal;
 mod large_cluster;
+mod operator_log;
 mod run;
 mod story;
 mod timeline;
@@ -28,6 +29,7 @@ pub use flagged::main_finding;
 pub use focus::ClusterFocus;
 pub use format::{count, grouped, join_names, join_or_count, short_span};
 pub use large_cluster::is_routine_bus_event;
+pub use operator_log::OperatorCommandTracker;
 pub use run::{
     ActiveFaultReport, ChangedHost, ClientStateReport, Hop, NodeStateReport, OpenCommandReport,
     ReplicationRoleState, RunState, RunStateReport, TrackedClientState, TrackedCommand,

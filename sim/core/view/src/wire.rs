@@ -11,9 +11,10 @@ use rebound_sim::scenario::wire_log::{
     ClosingEnd, ConnectionEvent, DialOutcome, WireLog, WireRequest,
 };
 use rebound_sim::trace::{Annotation, Event, OutgoingMessage, Record, Sink, TraceLevel};
-use rebound_sim::valkey::{Message, RequestTag};
+use rebound_sim::valkey::{CommandKind, Message, RequestTag, ServerEvent};
 
 use crate::format::Describe;
+use crate::operator_log::OperatorCommandTracker;
 
 /// The log ends after this many entries, which bounds the memory of a long run.
 const MAX_ENTRIES: usize = 200_000;
@@ -24,7 +25,9 @@ pub struct ModelledWireRecorder<'a> {
     plan: &'a Plan,
     client: ClientId,
     command: u32,
-    is_issued: bool,
+    /// The kind of the command, once it has been issued.
+    issued: Option<CommandKind>,
+    operator: OperatorCommandTracker,
     errors: ErrorTexts,
     dials: u32,
     connections: BTreeMap<ConnId, RecordedConnection>,
@@ -44,7 +47,8 @@ impl<'a> ModelledWireRecorder<'a> {
             plan,
             client,
             command,
-            is_issued: false,
+            issued: None,
+            operator: OperatorCommandTracker::default(),
             errors: ErrorTexts::default(),
             dials: 0,
             connections: BTreeMap::new(),
@@ -52,7 +56,7 @@ impl<'a> ModelledWireRecorder<'a> {
     }
 
     fn is_recording(&self) -> bool {
-        self.is_issued && self.log.entries.len() < MAX_ENTRIES
+        self.issued.is_some() && self.log.entries.len() < MAX_ENTRIES
     }
 
     fn push(&mut self, at: Time, server: HostId, conn: Option<ConnId>, event: ConnectionEvent) {
@@ -91,6 +95,10 @@ impl Sink for ModelledWireRecorder<'_> {
         self.errors.observe(annotation);
     }
 
+    fn step(&mut self, _: Time, index: usize) {
+        self.operator.on_step(self.plan, index);
+    }
+
     fn sent(&mut self, sent: &OutgoingMessage) {
         let Message::Request(request) = sent.message else {
             return;
@@ -100,11 +108,20 @@ impl Sink for ModelledWireRecorder<'_> {
         }
 
         let names = self.plan.names();
+        let kind = request.command.kind();
+        let is_subject = request.tag.number() == Some(self.command);
+
+        // Findings and stories know the command by its number, and its key is only another number.
+        let words = if is_subject && self.issued == Some(kind) {
+            format!("{} #{}", kind.name(), self.command)
+        } else {
+            request.command.describe(names)
+        };
         let logged = WireRequest {
-            request: request.command.describe(names),
+            request: words,
             has_key: request.command.key().is_some(),
-            may_block: request.command.kind().is_blocking_pop(),
-            is_subject: request.tag.number() == Some(self.command),
+            may_block: kind.is_blocking_pop(),
+            is_subject,
             ..WireRequest::default()
         };
         let connection = self.connections.entry(sent.conn).or_default();
@@ -119,8 +136,17 @@ impl Sink for ModelledWireRecorder<'_> {
         if self.is_recording() {
             self.log.ends_at = at;
         }
-        if let Event::Client(client, ClientEvent::Issued { command, .. }) = event {
-            self.is_issued |= client == self.client && command == self.command;
+        if let Event::Client(client, ClientEvent::Issued { command, kind, .. }) = event
+            && client == self.client
+            && command == self.command
+        {
+            self.issued = Some(kind);
+        }
+        if let Event::Node(node, ServerEvent::Operator { command, reply, .. }) = event {
+            let request = self
+                .operator
+                .on_reply(self.plan, &self.errors, at, node, command, reply);
+            self.log.operator_requests.push(request);
         }
         let Event::Net(event) = event else { return };
 

@@ -1,10 +1,10 @@
 //! The lines that quote an exchange, which all formats share.
 
 use itertools::Itertools;
-use rebound_batch::explain::{ExchangeSequel, ServerRecovery, WireExchange};
+use rebound_batch::explain::{ExchangeSequel, ServerRecovery, UnservedCommand, WireExchange};
 use rebound_engine::Duration;
 use rebound_sim::scenario::wire_log::{
-    ClosingEnd, ConnectionEvent, DialOutcome, RecoveryKind, WireEntry, WireRequest,
+    ClosingEnd, ConnectionEvent, DialOutcome, OperatorRequest, RecoveryKind, WireEntry, WireRequest,
 };
 use rebound_sim::scenario::{QuotedName, escape};
 use textwrap::core::display_width;
@@ -20,13 +20,21 @@ const NOTABLE_WAIT: Duration = Duration::millis(100);
 /// Returns the lines, without control characters. Only a long quotation exceeds `columns`, because
 /// no request or reply is ever split.
 pub fn lines(exchange: &WireExchange, columns: usize) -> Vec<String> {
-    let last = exchange.entries.last();
-    let time_width = last.map_or(0, |entry| short_time(entry.at_ns).len());
+    let of_operator = exchange.operator_requests.iter();
+    let of_operator = of_operator.map(|request| (request.at_ns, operator_pieces(request)));
+    let of_client = exchange.entries.iter();
+    let of_client = of_client.map(|entry| (entry.at_ns, pieces(entry)));
+    let events = of_operator
+        .merge_by(of_client, |first, second| first.0 <= second.0)
+        .collect_vec();
+    let time_width = events
+        .last()
+        .map_or(0, |(at_ns, _)| short_time(*at_ns).len());
 
     let mut lines = Vec::new();
-    for entry in &exchange.entries {
-        let mut line = format!("{:>time_width$} ", short_time(entry.at_ns));
-        for (index, piece) in pieces(entry).iter().enumerate() {
+    for (at_ns, pieces) in events {
+        let mut line = format!("{:>time_width$} ", short_time(at_ns));
+        for (index, piece) in pieces.iter().enumerate() {
             let piece = escape(piece);
             if index > 0 && display_width(&line) + 1 + display_width(&piece) > columns {
                 lines.push(std::mem::replace(&mut line, " ".repeat(time_width + 3)));
@@ -36,11 +44,7 @@ pub fn lines(exchange: &WireExchange, columns: usize) -> Vec<String> {
         lines.push(line);
     }
 
-    let mut text = describe_sequel(&exchange.sequel);
-    if exchange.omitted > 0 {
-        text += &format!(" Not shown: {}.", count(exchange.omitted, "other event"));
-    }
-    let wrapped = wrap_to(&escape(&text), "", columns);
+    let wrapped = wrap_to(&escape(&describe_sequel(&exchange.sequel)), "", columns);
     lines.extend(wrapped.lines().map(str::to_owned));
     lines
 }
@@ -48,6 +52,14 @@ pub fn lines(exchange: &WireExchange, columns: usize) -> Vec<String> {
 /// Returns the [`lines`] for 80 columns or a narrower terminal, indented below a finding.
 pub fn quotation(exchange: &WireExchange) -> Document {
     document::lines(lines(exchange, width::narrow() - 4).join("\n")).indented(4)
+}
+
+fn operator_pieces(request: &OperatorRequest) -> Vec<String> {
+    vec![
+        format!("operator to {}:", request.server),
+        request.request.clone(),
+        format!("→ {}", request.reply.as_deref().unwrap_or("no reply")),
+    ]
 }
 
 /// Returns the parts of an entry between which a line may break.
@@ -74,7 +86,12 @@ fn pieces(entry: &WireEntry) -> Vec<String> {
 
     if entry.times > 1 {
         let until = short_time(entry.last_at_ns);
-        pieces.push(format!("({} times, until {until})", grouped(entry.times)));
+        let times = grouped(entry.times);
+        pieces.push(if until == short_time(entry.at_ns) {
+            format!("({times} times)")
+        } else {
+            format!("({times} times, until {until})")
+        });
     }
     pieces
 }
@@ -104,32 +121,27 @@ fn request_pieces(server: &str, requests: &[WireRequest], unquoted: u64) -> Vec<
     pieces
 }
 
+/// Names the recovery of a server, and last what the client never did again. It may be empty.
 fn describe_sequel(sequel: &ExchangeSequel) -> String {
-    let since = short_time(sequel.since_ns);
-    let until = short_time(sequel.until_ns);
-    let requests = count(sequel.requests, "request");
-    let servers = sequel
-        .servers
-        .iter()
-        .map(|name| QuotedName(name).to_string());
-    let servers = rebound_view::join_names(&servers.collect_vec());
-
-    let traffic = match (sequel.requests, sequel.served) {
-        (0, _) => "no request for a key follows".to_owned(),
-        (_, 0) => format!("0 of {requests} for keys succeed"),
-        (_, served) => format!(
-            "{} of {requests} for keys succeed, at {servers}",
-            grouped(served)
-        ),
-    };
-    let recovery = sequel.recovery.as_ref().map(describe_recovery);
-    format!(
-        "From {since} to {until}, {traffic}.{}",
-        recovery.unwrap_or_default()
-    )
+    let mut sentences = Vec::new();
+    sentences.extend(sequel.recovery.as_ref().map(describe_recovery));
+    for unserved in &sequel.unserved {
+        sentences.push(describe_unserved(unserved, sequel.until_ns));
+    }
+    sentences.join(" ")
 }
 
-/// Returns a sentence with a leading space.
+fn describe_unserved(unserved: &UnservedCommand, until_ns: u64) -> String {
+    let since = short_time(unserved.since_ns);
+    let until = short_time(until_ns);
+    let command = &unserved.command;
+    if unserved.is_abandoned {
+        format!("After {since}, no {command} follows until the end at {until}.")
+    } else {
+        format!("After {since}, no {command} succeeds until the end at {until}.")
+    }
+}
+
 fn describe_recovery(recovery: &ServerRecovery) -> String {
     let event = match recovery.kind {
         RecoveryKind::Promoted => "is promoted",
@@ -141,7 +153,7 @@ fn describe_recovery(recovery: &ServerRecovery) -> String {
     };
     let server = QuotedName(&recovery.server);
     format!(
-        " {server} {event} at {}, and the client {contact}.",
+        "{server} {event} at {}, and the client {contact}.",
         short_time(recovery.at_ns)
     )
 }

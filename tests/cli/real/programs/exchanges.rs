@@ -44,8 +44,7 @@ fn a_bounce_shows_each_request_in_order_with_the_programs_own_count() {
     let asks = format!("asks={}", entries[0]["times"]);
     assert_eq!(diagnosis["execution"]["output_tail"], json!([asks]));
     assert_eq!(entries[1]["event"], json!({"dial": "connected"}));
-    assert_eq!(requests(&entries[2]), ["AUTH …"]);
-    assert_eq!(requests(&entries[3])[..2], ["MULTI", "ASKING"]);
+    assert_eq!(requests(&entries[2])[..2], ["MULTI", "ASKING"]);
 
     let page = lab.read("t.html");
     assert_in_order(&page, &["class=\"quotation\"", "MULTI, ASKING, GET"]);
@@ -65,9 +64,9 @@ fn a_client_that_gives_up_shows_its_last_dials_and_the_restart_that_it_missed() 
         &[
             "loses its connection to a",
             "dials a: refused (3 times, until",
-            "no request for a key follows",
             "`a` restarts at 4.",
             "and the client never reaches it after that",
+            "follows until the end at",
         ],
     );
 }

@@ -24,6 +24,39 @@ pub(super) struct Episode<'a> {
     pub is_closed: bool,
     /// The commands and the errors that precede the fault.
     usual_errors: BTreeSet<(&'a str, &'a str)>,
+    /// The connections on which an error in the handshake has done harm.
+    failed_handshakes: BTreeSet<u32>,
+}
+
+/// Returns the connections that were of no use after an error in their handshake. Libraries ignore
+/// most such errors, as for a `CLIENT` subcommand that the server lacks.
+fn failed_handshakes(log: &WireLog) -> BTreeSet<u32> {
+    let mut refused = BTreeSet::new();
+    let mut failed = BTreeSet::new();
+
+    for entry in &log.entries {
+        let connection = entry.connection;
+        let requests = entry.requests();
+        if entry.is_handshake() {
+            for request in requests.iter().filter(|request| request.error().is_some()) {
+                refused.insert(connection);
+                if !request.is("client") {
+                    failed.insert(connection);
+                }
+            }
+        } else if let Some(request) = requests.first() {
+            let lacks_login = request
+                .error()
+                .is_some_and(|error| error.starts_with("-NOAUTH"));
+            if refused.remove(&connection) && !lacks_login {
+                failed.remove(&connection);
+            }
+        } else if matches!(entry.event, ConnectionEvent::Close(_)) && refused.contains(&connection)
+        {
+            failed.insert(connection);
+        }
+    }
+    failed
 }
 
 pub(super) fn has_subject(entry: &WireEntry) -> bool {
@@ -32,6 +65,11 @@ pub(super) fn has_subject(entry: &WireEntry) -> bool {
 
 pub(super) fn is_late(request: &WireRequest) -> bool {
     !request.may_block && request.waited_ns >= LATE.0
+}
+
+fn has_stalled(request: &WireRequest) -> bool {
+    let is_unanswered = request.reply.is_none() && !request.may_block;
+    is_unanswered || is_late(request)
 }
 
 /// Returns the time of its last reply.
@@ -57,13 +95,17 @@ impl<'a> Episode<'a> {
 
         // Without any failure, the last entry before the focus stands for one.
         let before = entries.partition_point(|entry| entry.at_ns <= focus.at.0);
-        let latest = before.saturating_sub(1);
+        let latest = entries[..before]
+            .iter()
+            .rposition(|entry| !entry.is_handshake());
+        let latest = latest.unwrap_or(0);
         let mut episode = Episode {
             log,
             first: latest,
             last: latest,
             is_closed: false,
             usual_errors,
+            failed_handshakes: failed_handshakes(log),
         };
 
         let subject = entries.iter().position(has_subject);
@@ -114,7 +156,13 @@ impl<'a> Episode<'a> {
                 matches!(outcome, DialOutcome::Refused | DialOutcome::TimedOut)
             }
             ConnectionEvent::Requests { quoted, .. } => {
-                quoted.iter().any(|request| self.has_failed(request))
+                let ignores_errors =
+                    entry.is_handshake() && !self.failed_handshakes.contains(&entry.connection);
+                if ignores_errors {
+                    quoted.iter().any(has_stalled)
+                } else {
+                    quoted.iter().any(|request| self.has_failed(request))
+                }
             }
             ConnectionEvent::Push(_) => true,
             ConnectionEvent::Close(by) => *by == ClosingEnd::Server,
@@ -123,7 +171,6 @@ impl<'a> Episode<'a> {
 
     pub(super) fn has_failed(&self, request: &WireRequest) -> bool {
         let is_new = |error| !self.usual_errors.contains(&(request.command(), error));
-        let is_unanswered = request.reply.is_none() && !request.may_block;
-        is_unanswered || is_late(request) || request.error().is_some_and(is_new)
+        has_stalled(request) || request.error().is_some_and(is_new)
     }
 }

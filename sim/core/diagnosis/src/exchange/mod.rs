@@ -1,22 +1,30 @@
 //! The exchange at which a client stopped making progress: an excerpt of its traffic, and the sequel.
 //!
-//! It quotes and counts, and concludes nothing. `episode` finds the period, and `selection` chooses
-//! the entries that stand for it.
+//! It quotes and counts, and concludes nothing. `episode` finds the period, `selection` chooses the
+//! entries that stand for it, `operator` adds the commands that bear on them, and `unserved` finds
+//! what the client never got done again.
 
 mod episode;
+mod operator;
 mod selection;
+#[cfg(test)]
+mod tests;
+mod unserved;
+
+use std::collections::BTreeSet;
 
 use rebound_client::ClientId;
 use rebound_engine::Time;
 use rebound_scenario::results::{CheckId, Finding};
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::wire_log::{
-    ConnectionEvent, DialOutcome, RecoveryKind, WireEntry, WireLog, WireRequest,
+    ConnectionEvent, DialOutcome, OperatorRequest, RecoveryKind, WireEntry, WireLog, WireRequest,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use episode::Episode;
+pub use unserved::UnservedCommand;
 
 /// The requests, replies and connection attempts around a client's failure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -29,6 +37,9 @@ pub struct WireExchange {
     pub entries: Vec<WireEntry>,
     /// The events of the same period that `entries` neither quotes nor counts.
     pub omitted: u64,
+    /// The operator's last commands that changed a role, a slot or a pause on the servers of `entries`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub operator_requests: Vec<OperatorRequest>,
     pub sequel: ExchangeSequel,
 }
 
@@ -49,6 +60,9 @@ pub struct ExchangeSequel {
     /// A promotion in the shard of the failures, or else a restart of their node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<ServerRecovery>,
+    /// The commands of the failed connections that were never served again.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unserved: Vec<UnservedCommand>,
 }
 
 /// A node that could serve a client again.
@@ -108,9 +122,18 @@ impl WireExchange {
     /// Returns `None` if the log is empty.
     pub fn of(plan: &Plan, log: &WireLog, focus: ExchangeFocus) -> Option<WireExchange> {
         let episode = Episode::find(log, focus)?;
-        // The handshakes of a modelled client are Rebound's own, and so explain nothing.
+        let unserved = unserved::find(&episode);
+
+        // The dials and queries of a modelled client are Rebound's own, and so explain nothing.
         let is_modelled = focus.client.is_some_and(|id| !plan.is_external(id));
-        let (entries, omitted) = selection::select(&episode, is_modelled);
+        let abandoned = abandoned_connection(&episode, &unserved);
+        let (entries, omitted) = selection::select(&episode, is_modelled, abandoned);
+
+        // The client's contact with a recovered node would be that of another connection.
+        let mut recovery = find_recovery(plan, &episode);
+        if abandoned.is_some() {
+            recovery = recovery.filter(|recovery| recovery.contacted_at_ns.is_none());
+        }
 
         let (last, later) = log.entries[episode.last..].split_first()?;
         let mut sequel = ExchangeSequel {
@@ -119,7 +142,8 @@ impl WireExchange {
             requests: 0,
             served: 0,
             servers: Vec::new(),
-            recovery: find_recovery(plan, &episode),
+            recovery,
+            unserved,
         };
         for entry in later.iter().filter(|entry| entry.at_ns > last.at_ns) {
             for request in entry.requests().iter().filter(|request| request.has_key) {
@@ -129,11 +153,33 @@ impl WireExchange {
 
         Some(WireExchange {
             client: focus.client.map(|client| plan.client_name(client)),
+            operator_requests: operator::select(log, &entries),
             entries,
             omitted,
             sequel,
         })
     }
+
+    /// Returns whether both quote the same kinds of error, whatever their times and servers are.
+    pub fn shows_same_failure(&self, other: &WireExchange) -> bool {
+        self.error_codes() == other.error_codes()
+    }
+
+    fn error_codes(&self) -> BTreeSet<&str> {
+        let requests = self.entries.iter().flat_map(WireEntry::requests);
+        let errors = requests.filter_map(WireRequest::error);
+        errors.filter_map(|error| error.split(' ').next()).collect()
+    }
+}
+
+/// Returns the connection whose work has ended with its failure, while the client went on with other
+/// work.
+fn abandoned_connection(episode: &Episode<'_>, unserved: &[UnservedCommand]) -> Option<u32> {
+    let dropped = unserved.iter().find(|command| command.is_dropped_at_once)?;
+    let later = episode.log.entries[episode.last + 1..].iter();
+    let mut requests = later.flat_map(WireEntry::requests);
+    let goes_on = requests.any(|request| request.has_key && request.is_served());
+    (goes_on && !episode.is_closed).then_some(dropped.connection)
 }
 
 impl ExchangeSequel {

@@ -85,6 +85,7 @@ impl<'a> EntryRanker<'a> {
                 }
                 otherwise = Some(EntryRank::OtherDial);
             }
+            ConnectionEvent::Requests { .. } if entry.is_handshake() => return None,
             ConnectionEvent::Requests { .. } if is_for_keys(entry) => {
                 for name in names {
                     is_reaction |= self.failed.remove(name);
@@ -168,10 +169,15 @@ fn shortened(episode: &Episode<'_>, mut entry: WireEntry) -> WireEntry {
     entry
 }
 
-/// Returns the entries to quote, and the number of events that they leave out.
-pub(super) fn select(episode: &Episode<'_>, only_failures: bool) -> (Vec<WireEntry>, u64) {
+/// Returns the entries to quote, and the number of events that they leave out. If a connection is
+/// `abandoned`, the recovery of the others is left out, because it would read as that connection's.
+pub(super) fn select(
+    episode: &Episode<'_>,
+    only_failures: bool,
+    abandoned: Option<u32>,
+) -> (Vec<WireEntry>, u64) {
     let (earlier, later) = episode.log.entries.split_at(episode.first);
-    let mut chosen = fold(episode, later);
+    let mut chosen = fold(episode, later, abandoned);
 
     // The failures that went on for longest are the ones that the client did not overcome.
     chosen.sort_by_key(|ranked| (ranked.rank, Reverse(ranked.entry.last_at_ns)));
@@ -191,7 +197,8 @@ pub(super) fn select(episode: &Episode<'_>, only_failures: bool) -> (Vec<WireEnt
         close.rank = close.rank.min(EntryRank::Failure);
     }
 
-    let is_previous = |entry: &WireEntry| entry.connection == later[0].connection;
+    let failed_connection = abandoned.unwrap_or(later[0].connection);
+    let is_previous = |entry: &WireEntry| entry.connection == failed_connection;
     if !episode.is_closed
         && episode.is_failure(&later[0])
         && let Some(index) = earlier.iter().rposition(is_previous)
@@ -205,6 +212,7 @@ pub(super) fn select(episode: &Episode<'_>, only_failures: bool) -> (Vec<WireEnt
     }
 
     chosen.retain(|ranked| !only_failures || ranked.rank <= EntryRank::Failure);
+    chosen.retain(|ranked| !episode.is_closed || ranked.rank != EntryRank::OtherDial);
     chosen.sort_by_key(|ranked| (ranked.rank, ranked.index));
     chosen.truncate(MAX_ENTRIES);
     chosen.sort_by_key(|ranked| ranked.index);
@@ -214,6 +222,7 @@ pub(super) fn select(episode: &Episode<'_>, only_failures: bool) -> (Vec<WireEnt
     let period = episode.log.entries[first..].iter();
     let events = period
         .take_while(|entry| Some(entry.at_ns) <= until)
+        .filter(|entry| !entry.is_handshake() || episode.is_failure(entry))
         .count();
     let counted: u64 = chosen.iter().map(|ranked| ranked.entry.times).sum();
     let entries = chosen
@@ -224,7 +233,7 @@ pub(super) fn select(episode: &Episode<'_>, only_failures: bool) -> (Vec<WireEnt
 
 /// Reads `entries` from the first failure until the client is served after the last one. Returns the
 /// first entry of each kind.
-fn fold(episode: &Episode<'_>, entries: &[WireEntry]) -> Vec<RankedEntry> {
+fn fold(episode: &Episode<'_>, entries: &[WireEntry], abandoned: Option<u32>) -> Vec<RankedEntry> {
     let with_keys = entries.iter().filter(|entry| is_for_keys(entry));
     let mut ranker = EntryRanker {
         data_connections: with_keys.map(|entry| entry.connection).collect(),
@@ -236,6 +245,11 @@ fn fold(episode: &Episode<'_>, entries: &[WireEntry]) -> Vec<RankedEntry> {
         let is_failure = episode.is_failure(entry);
         if index > episode.last && (episode.is_closed || is_failure) {
             break;
+        }
+
+        let is_push = matches!(entry.event, ConnectionEvent::Push(_));
+        if abandoned.is_some_and(|connection| connection != entry.connection) && !is_push {
+            continue;
         }
 
         let mut rank = ranker.rank(entry, is_failure);

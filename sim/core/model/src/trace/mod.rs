@@ -11,7 +11,7 @@ pub use rebound_diagnosis::events::{
     Annotation, CommandExchange, ExchangeOutcome, RecordedReply, ReplicatedCommand,
 };
 pub use rebound_diagnosis::events::{
-    ClientOutage, Event, FaultKind, LostWritesByTime, NoTrace, OutgoingMessage, Record,
+    ClientOutage, ErrorTexts, Event, FaultKind, LostWritesByTime, NoTrace, OutgoingMessage, Record,
     ServerCoverage, Sink, TraceLevel,
 };
 pub(crate) use tape::TraceTape;

@@ -2,16 +2,27 @@
 
 use std::collections::BTreeMap;
 
-use rebound_engine::{Duration, Time};
+use rebound_engine::Time;
 use rebound_net::ConnectFailure;
 use rebound_server::valkey::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The longest time between two requests with which a library sets up a connection.
-const HANDSHAKE_GAP: Duration = Duration::millis(100);
+/// The commands with which a library sets up a connection, before it uses it.
+const HANDSHAKE_COMMANDS: [&str; 10] = [
+    "auth",
+    "client",
+    "command",
+    "echo",
+    "hello",
+    "info",
+    "ping",
+    "readonly",
+    "readwrite",
+    "select",
+];
 
-/// The most requests of a transaction or a handshake that are sent one by one.
+/// The most requests of a transaction that are sent one by one.
 const LONGEST_DIALOGUE: usize = 64;
 
 /// One event on a connection, and its repetitions.
@@ -37,7 +48,7 @@ pub struct WireEntry {
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum ConnectionEvent {
     Dial(DialOutcome),
-    /// A pipeline, a transaction, a handshake or a single request.
+    /// A pipeline, a transaction or a single request.
     Requests {
         quoted: Vec<WireRequest>,
         /// The number of further requests in it.
@@ -99,6 +110,24 @@ pub struct WireRequest {
     /// True if it is a part of the command that a finding is about.
     #[serde(skip)]
     pub is_subject: bool,
+    /// True if it only sets up its connection. [`WireLog::push_request`] decides that.
+    #[serde(skip)]
+    pub is_handshake: bool,
+}
+
+/// A command of the operator, which is a step of the scenario or another program.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct OperatorRequest {
+    /// The virtual time in nanoseconds: of a program's request, or of the reply to a step.
+    pub at_ns: u64,
+    /// The node or the Sentinel.
+    pub server: String,
+    /// Its first words.
+    pub request: String,
+    /// Missing if none arrived.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reply: Option<String>,
 }
 
 impl WireRequest {
@@ -143,6 +172,8 @@ pub struct WireLog {
     pub ends_at: Time,
     /// In order of time.
     pub recoveries: Vec<(Time, NodeId, RecoveryKind)>,
+    /// The requests without keys that others than this client have sent.
+    pub operator_requests: Vec<OperatorRequest>,
     latest: BTreeMap<u32, LatestRequests>,
 }
 
@@ -151,10 +182,14 @@ pub struct WireLog {
 struct LatestRequests {
     index: usize,
     sent_at: Time,
-    is_first: bool,
+    is_handshake: bool,
 }
 
 impl WireEntry {
+    pub fn is_handshake(&self) -> bool {
+        self.requests().iter().any(|request| request.is_handshake)
+    }
+
     pub fn requests(&self) -> &[WireRequest] {
         match &self.event {
             ConnectionEvent::Requests { quoted, .. } => quoted,
@@ -181,13 +216,16 @@ impl WireLog {
         at: Time,
         server: String,
         connection: u32,
-        next: WireRequest,
+        mut next: WireRequest,
     ) -> usize {
         let latest = self.latest.get_mut(&connection);
-        let is_first = latest.is_none();
+        let is_unused = latest.as_ref().is_none_or(|latest| latest.is_handshake);
+        next.is_handshake = is_unused && HANDSHAKE_COMMANDS.iter().any(|name| next.is(name));
+
         if let Some(latest) = latest
+            && latest.is_handshake == next.is_handshake
             && let ConnectionEvent::Requests { quoted, .. } = &mut self.entries[latest.index].event
-            && latest.is_continued_by(quoted, at, &next)
+            && latest.is_continued_by(quoted, at)
         {
             latest.sent_at = at;
             quoted.push(next);
@@ -197,7 +235,7 @@ impl WireLog {
         let latest = LatestRequests {
             index: self.entries.len(),
             sent_at: at,
-            is_first,
+            is_handshake: next.is_handshake,
         };
         self.latest.insert(connection, latest);
         let event = ConnectionEvent::Requests {
@@ -210,7 +248,7 @@ impl WireLog {
 }
 
 impl LatestRequests {
-    fn is_continued_by(self, requests: &[WireRequest], at: Time, next: &WireRequest) -> bool {
+    fn is_continued_by(self, requests: &[WireRequest], at: Time) -> bool {
         if at == self.sent_at || requests.last().is_some_and(|last| last.is("asking")) {
             return true;
         }
@@ -224,18 +262,6 @@ impl LatestRequests {
             .iter()
             .rev()
             .take_while(|request| !ends_transaction(request));
-        let is_in_transaction =
-            unfinished.any(|request| request.is("multi") && request.is_served());
-
-        let is_setup = |request: &WireRequest| {
-            !request.has_key && !request.is("multi") && !request.is("asking")
-        };
-        let is_other_setup =
-            |request: &WireRequest| is_setup(request) && request.request != next.request;
-        let is_handshake = self.is_first
-            && at <= self.sent_at + HANDSHAKE_GAP
-            && is_setup(next)
-            && requests.iter().all(is_other_setup);
-        is_in_transaction || is_handshake
+        unfinished.any(|request| request.is("multi") && request.is_served())
     }
 }

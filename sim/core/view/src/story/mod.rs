@@ -35,7 +35,7 @@ use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{Addr, GateVerdict, NodeId, ServerEvent};
 use sentences::EventSentenceWriter;
-pub(crate) use sentences::is_handshake;
+pub(crate) use sentences::{is_handshake, operator_command};
 pub use sink::{NarratingSink, StoryLineOutput};
 pub(crate) use stream_folding::REDIRECTS_SHOWN;
 use stream_folding::{RepeatedEventCondenser, StoryFoldDecision};

@@ -345,7 +345,7 @@ impl Describe for Message {
 
 /// Recovers the arguments of an operator's command from the plan, since the trace has only its
 /// kind. Returns `None` if the plan sends different commands of that kind to the node.
-fn operator_command(plan: &Plan, node: NodeId, kind: CommandKind) -> Option<Command> {
+pub(crate) fn operator_command(plan: &Plan, node: NodeId, kind: CommandKind) -> Option<Command> {
     let timeline = plan.timeline.iter().map(|item| &item.action);
     let faults = plan.faults.specs.iter().map(|spec| &spec.action);
     let mut found = None;

@@ -22,7 +22,9 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{ClientOutage, Record, Sink, TraceLevel};
 
 pub use exchanges::exchange_of;
-pub use rebound_diagnosis::exchange::{ExchangeSequel, ServerRecovery, WireExchange};
+pub use rebound_diagnosis::exchange::{
+    ExchangeSequel, ServerRecovery, UnservedCommand, WireExchange,
+};
 pub use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage, OutagePhase, OutagePhaseCause};
 pub use rebound_diagnosis::report::{FindingOrigin, GoverningSetting, MeasuredPeriod};
 pub use report::{ExplainedRunReport, RequiredSteps, RunExplanation};

@@ -8,9 +8,10 @@ use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::ConnSlot;
 use rebound_sim::observed::UnjudgedRun;
 use rebound_sim::scenario::Plan;
-use rebound_sim::scenario::wire_log::RecoveryKind;
-use rebound_sim::trace::{Annotation, Event, FaultKind, Record, Sink};
+use rebound_sim::scenario::wire_log::{OperatorRequest, RecoveryKind};
+use rebound_sim::trace::{Annotation, ErrorTexts, Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{CommandKind, ExternalRequestId, GateVerdict, NodeId, Role, ServerEvent};
+use rebound_view::OperatorCommandTracker;
 
 use super::{ConnectionCloseCause, TrafficObserver};
 
@@ -23,6 +24,8 @@ pub(crate) struct ServerHistory {
     pub promotions: Vec<(Time, NodeId)>,
     /// The promotions and the restarts, in order of time.
     pub recoveries: Vec<(Time, NodeId, RecoveryKind)>,
+    /// The commands of the scenario's steps, in order of time.
+    pub operator_requests: Vec<OperatorRequest>,
     /// The time of the first fault, operator command or promotion.
     pub disturbed_at: Option<Time>,
     /// The program and the time of each lookup of a scenario's name that returned no address.
@@ -69,6 +72,8 @@ struct ServerEndReader<'a> {
     plan: &'a Plan,
     observer: &'a mut TrafficObserver,
     announced: Option<ConnSlot>,
+    operator: OperatorCommandTracker,
+    errors: ErrorTexts,
 }
 
 impl TrafficObserver {
@@ -81,6 +86,8 @@ impl TrafficObserver {
             plan,
             observer: self,
             announced: None,
+            operator: OperatorCommandTracker::default(),
+            errors: ErrorTexts::default(),
         });
     }
 }
@@ -122,8 +129,12 @@ impl ServerEndReader<'_> {
                 servers.disturbed_at.get_or_insert(at);
             }
             servers.roles.insert((node, at), role);
-        } else if let ServerEvent::Operator { .. } = event {
+        } else if let ServerEvent::Operator { command, reply, .. } = event {
             servers.disturbed_at.get_or_insert(at);
+            let request = self
+                .operator
+                .on_reply(self.plan, &self.errors, at, node, command, reply);
+            servers.operator_requests.push(request);
         }
     }
 }
@@ -153,7 +164,12 @@ impl Sink for ServerEndReader<'_> {
         }
     }
 
+    fn step(&mut self, _: Time, index: usize) {
+        self.operator.on_step(self.plan, index);
+    }
+
     fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+        self.errors.observe(annotation);
         if let Some(program) = self.plan.program_at(host)
             && let Annotation::Lookup(_, answer) = annotation
             && answer

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::wire_log::{
-    ClosingEnd, ConnectionEvent, DialOutcome, WireLog, WireRequest,
+    ClosingEnd, ConnectionEvent, DialOutcome, OperatorRequest, WireLog, WireRequest,
 };
 use rebound_sim::valkey::ExternalRequestId;
 
@@ -37,6 +37,8 @@ pub(super) fn of(
     let mut log = WireLog::default();
     log.disturbed_at = facts.servers.disturbed_at.unwrap_or_default();
     log.recoveries.clone_from(&facts.servers.recoveries);
+    log.operator_requests
+        .clone_from(&facts.servers.operator_requests);
     let last_opened = facts
         .connections
         .iter()
@@ -70,6 +72,14 @@ pub(super) fn of(
             let attempt = facts.texts.attempt_of(id);
             request.is_subject = attempt.is_some_and(|id| subject.contains(&id));
             log.push_request(sent_at, server_name(plan, connection), number, request);
+        } else if facts.texts.key(id).is_none() {
+            let WireRequest { request, reply, .. } = describe_request(all, id, connection);
+            log.operator_requests.push(OperatorRequest {
+                at_ns: sent_at.0,
+                server: server_name(plan, connection),
+                request,
+                reply,
+            });
         }
     }
     log
