@@ -6,7 +6,7 @@ use std::num::NonZeroU64;
 use std::ops::Range;
 
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, Finding, Owner, ReadOrWrite, RunReport};
+use rebound_scenario::results::{Owner, ReadOrWrite, RunReport};
 use rebound_scenario::scenario::Plan;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -361,54 +361,6 @@ impl DiagnosedOutage {
                 && (outage.since..=outage.until).contains(&command.overtaken_at)
         });
         unanswered.count() as u64
-    }
-}
-
-impl ClientRemedy {
-    /// Returns the remedies for a finding that a client owns, as far as its run shows any.
-    pub fn of_finding(finding: &Finding, plan: &Plan, outages: &[ExplainedOutage]) -> Vec<Self> {
-        use ClientRemedy::*;
-        let (Some(data), Owner::Client) = (&finding.data, finding.owner()) else {
-            return Vec::new();
-        };
-
-        // `plan.visit` is the recording of the real clients, which has the text of their errors.
-        let error = (plan.visit.as_ref())
-            .and_then(|clients| clients.command_error(data.client?, data.command?.0));
-        let is_script_missing = error.is_some_and(|text| text.starts_with("NOSCRIPT"));
-        match (finding.check, data.cause) {
-            (_, Cause::EffectAgain) => return vec![MakeIdempotent],
-            (_, Cause::MisleadingReply) => return vec![RepeatFirstReply],
-            (_, Cause::LostPop) => return vec![ReliableQueue],
-            (_, Cause::OwnName) => return vec![ReconnectOnSelfRedirect],
-            // An outage at the same time does not explain these.
-            (CheckId::Bounce | CheckId::LostWrite, _) | (_, Cause::ByClient) => return Vec::new(),
-            _ if is_script_missing => return vec![ReloadScripts],
-            _ => {}
-        }
-
-        // Any other finding is a symptom of the outage that the client had at that time.
-        let at = finding.at_ns;
-        let (since, mut until) = data
-            .period
-            .map_or((at, at), |(since, until)| (since.0, until.0));
-        if finding.check == CheckId::LostMessage {
-            // It has the time of the first loss, which can precede the part that the client owns.
-            until = u64::MAX;
-        }
-        let of_consumer =
-            data.cause == Cause::NeverResumed || finding.check == CheckId::LostMessage;
-
-        // Prefer an outage of the finding's role, and then the longest delay of the client.
-        let outage = outages
-            .iter()
-            .filter(|outage| finding.client.as_ref() == Some(&outage.client))
-            .filter(|outage| outage.since_ns <= until && since <= outage.until_ns)
-            .max_by_key(|outage| {
-                let has_same_role = outage.of_consumer == of_consumer;
-                (has_same_role, outage.owned_ns(Owner::Client))
-            });
-        outage.map(ExplainedOutage::remedies).unwrap_or_default()
     }
 }
 

@@ -83,20 +83,6 @@ impl Situation<'_> {
         changes.into_iter().unique_by(Change::id).collect()
     }
 
-    /// Returns the candidates for which the diagnosis alone speaks, so that a report may name one
-    /// without a run.
-    pub(crate) fn diagnosed(&self) -> Vec<Change> {
-        let mut changes = self.candidates();
-        changes.retain(|change| {
-            let is_risky =
-                change.remedy.has(Property::RisksData) || !change.remedy.worsens.is_empty();
-            let is_harmless = !is_risky && !change.hides_harm;
-            let exists = !change.is_unreleased() && change.is_simulated(self.plan);
-            change.basis == ChangeBasis::Diagnosis && is_harmless && exists
-        });
-        changes
-    }
-
     /// Returns the changes that apply `remedy`: one for each library if it is the recipes, one for
     /// each length if it is a wait, and none if the scenario has no use for it.
     pub fn fit(&self, remedy: &'static Remedy) -> Vec<Change> {
@@ -125,7 +111,7 @@ impl Situation<'_> {
     }
 
     /// Returns a change that has the words of `remedy`, and no edit yet.
-    pub(crate) fn change(&self, remedy: &'static Remedy, label: String) -> Change {
+    fn change(&self, remedy: &'static Remedy, label: String) -> Change {
         let basis = if remedy.has(Property::HidesHarm) {
             ChangeBasis::LastResort
         } else if self.symptoms.rank_of(remedy.causes).is_some() {
@@ -371,10 +357,6 @@ impl Change {
         (self.is_unreleased(), self.basis, work)
     }
 
-    pub(crate) fn with_sentence(self, sentence: String) -> Change {
-        Change { sentence, ..self }
-    }
-
     /// Returns a phrase that follows "with".
     pub fn phrase(&self, plan: &Plan) -> String {
         if self.remedy.is_for_operators() {
@@ -453,14 +435,6 @@ impl ChangeSet {
             patch,
             version: changes.iter().find_map(|change| change.version),
         })
-    }
-
-    pub(crate) fn of_one(change: Change, plan: &Plan) -> ChangeSet {
-        ChangeSet {
-            patch: change.patch(plan),
-            version: change.version,
-            changes: vec![change],
-        }
     }
 
     /// Returns its name in a table.

@@ -28,20 +28,6 @@ pub fn general_sentence(remedy: ClientRemedy) -> &'static str {
             "Connect the consumer to another node when its own is down, and pop or subscribe \
              there."
         }
-        Remedy::MakeIdempotent => {
-            "Make the write idempotent. Or do not resend it after a lost reply, and catch the \
-             error that the call then gets."
-        }
-        Remedy::RepeatFirstReply => {
-            "Write in a script that stores its reply under a unique ID of the call, and returns \
-             that reply to a resend. Or do not resend after a lost reply: catch the error, and \
-             treat the outcome as unknown."
-        }
-        Remedy::ReliableQueue => {
-            "Keep each job on the server until it is done: use a stream's consumer group, BLMOVE, \
-             or BRPOPLPUSH before Redis 6.2, and set aside a job that keeps failing. If a framework \
-             pops for you, only the framework can do that."
-        }
         Remedy::FollowRedirects => "Follow each redirect to its target, with ASKING after an ASK.",
         Remedy::ReconnectOnSelfRedirect => {
             "When a redirect names the address that the client has just asked, close that \
@@ -53,9 +39,6 @@ pub fn general_sentence(remedy: ClientRemedy) -> &'static str {
              name that moves with the primary."
         }
         Remedy::RetrySooner => "Shorten the longest delay between retries, and keep its jitter.",
-        Remedy::ReloadScripts => {
-            "Load the script again after a NOSCRIPT error, or send it with EVAL."
-        }
         Remedy::PingSubscription => {
             "Give the subscriber a health check: send PING on its connection every few seconds, and \
              reconnect and subscribe again if nothing arrives for 5 s after it."

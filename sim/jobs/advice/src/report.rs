@@ -28,9 +28,12 @@ pub struct FindingFix {
     /// The change. Missing if none was found.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<SuggestedScenarioChange>,
-    /// The effect and the price that the reruns showed, or the reason why there were none, as
-    /// sentences.
+    /// The effect and the price that the reruns showed, as sentences. Without a change, it is the
+    /// reason why the search was cut short, or else empty.
     pub outcome: String,
+    /// The warning against a change that suits the diagnosis, but did harm in the reruns.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejected: Option<String>,
     /// The counts of the reruns. Missing if no change was run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reruns: Option<FixReruns>,
@@ -43,8 +46,11 @@ pub struct FindingFix {
 }
 
 impl FindingFix {
-    /// Returns its change, unless that is a trade-off. A report prints no other.
+    /// Returns its change, unless that is a trade-off or was never run. A report prints no other.
     pub fn offered_change(&self) -> Option<&SuggestedScenarioChange> {
+        if self.status == FixStatus::NotRun {
+            return None;
+        }
         self.change.as_ref().filter(|change| !change.is_trade_off)
     }
 
@@ -78,7 +84,7 @@ pub enum FixStatus {
     Confirmed,
     /// The diagnosis names it, and the reruns improved, but too few had the finding to rule out luck.
     Unconfirmed,
-    /// The diagnosis names it, but the run has real processes or exceeds the budget.
+    /// Only the diagnosis names it. Earlier releases stored such changes, and no report offers them.
     NotRun,
     /// No change is known, or none helped.
     NoneFound,

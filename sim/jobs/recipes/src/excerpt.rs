@@ -45,7 +45,11 @@ pub struct RecipeExcerpt {
     pub file: String,
     /// Sentences to read before applying it. A needed upgrade comes first.
     pub notes: Vec<String>,
-    /// True if the scorecard shows that it cures one of the program's failures.
+    /// Those of the `notes` that say what the scorecard has measured in the program's failovers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub results: Vec<String>,
+    /// True if the scorecard shows that it cures one of the program's failures. Otherwise a report
+    /// has only its `results`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub helps: bool,
     /// The sentence that the program's library is older than the tested one, if it is.
@@ -314,9 +318,7 @@ impl FittedRecipe {
                     "In the scorecard, {name} {tested} passes {failovers}{scope}, even with its \
                      defaults."
                 ),
-                ScorecardResult::Unmeasured => {
-                    format!("The scorecard has no comparable run for {failovers}.")
-                }
+                ScorecardResult::Unmeasured => continue,
                 ScorecardResult::Remains => format!(
                     "The recipe does not fix {failovers} in the scorecard: that is a fault of \
                      {name} itself, also in {tested}."
@@ -357,17 +359,16 @@ impl FittedRecipe {
             by_result.entry(result).or_default().push(failover);
         }
 
-        let mut notes: Vec<String> = self.timeout_note().into_iter().collect();
-        notes.push(self.scorecard_note(&by_result));
-        notes.retain(|note| !note.is_empty());
-
         let helps = failed.iter().any(|(failover, symptoms)| {
             symptoms
                 .iter()
                 .any(|symptom| self.cures(failover, *symptom))
         });
+
+        let mut results = vec![self.scorecard_note(&by_result)];
+        results.retain(|note| !note.is_empty());
         if helps && let Some(seconds) = self.outage_limit_seconds() {
-            notes.push(format!("Test the recipe with --max-outage {seconds}s."));
+            results.push(format!("Test the recipe with --max-outage {seconds}s."));
         }
 
         // A library that cannot follow REDIRECT fails in that mode, where no scorecard has run it.
@@ -377,7 +378,7 @@ impl FittedRecipe {
         for limit in self.limits() {
             let explains_failure = limit.fails.iter().any(|name| remaining.contains(&&**name));
             if explains_failure || limit.scope.tags.contains(&RecipeTag::Redirect) {
-                notes.push(limit.text.clone());
+                results.push(limit.text.clone());
             }
         }
 
@@ -386,11 +387,13 @@ impl FittedRecipe {
             format!("The program runs {name} {installed}, and the scorecard tested {tested}.")
         });
 
+        let notes = self.timeout_note().into_iter().chain(results.clone());
         RecipeExcerpt {
             helps,
+            results,
             older_version,
             options: self.priced_options(),
-            ..self.excerpt_with(notes)
+            ..self.excerpt_with(notes.collect())
         }
     }
 
@@ -415,6 +418,7 @@ impl FittedRecipe {
             library: self.title().to_owned(),
             file: self.file.to_owned(),
             notes: self.version_note().into_iter().chain(notes).collect(),
+            results: Vec::new(),
             helps: false,
             older_version: None,
             text: self.recipe.code_for(&self.usage),

@@ -122,8 +122,6 @@ pub struct TrialRun {
     pub(crate) database_changes: Vec<DatabaseChange>,
     /// True if a Sentinel was disabled while no client had a connection to it.
     pub(crate) has_struck_unused_sentinel: bool,
-    /// True if a node held a client's commands after its manual failover had ended.
-    pub has_leftover_pause: bool,
 }
 
 impl TrialRun {
@@ -327,17 +325,12 @@ impl TrialObserver {
         }
 
         let mut outages = Vec::new();
-        let mut has_leftover_pause = false;
         for outage in &self.outages {
             let diagnosed = DiagnosedOutage::new(&recorder, outage);
-            has_leftover_pause |= diagnosed.has_leftover_pause();
             outages.push(measured_part(&diagnosed, &plan));
         }
 
-        Ok(TrialRun {
-            has_leftover_pause,
-            ..self.into_run(report, outages)
-        })
+        Ok(self.into_run(report, outages))
     }
 
     /// Completes the observation without a second run. The outages have no phases, and so no owners.
@@ -364,7 +357,6 @@ impl TrialObserver {
             events: self.events,
             idle_periods: Vec::new(),
             has_struck_unused_sentinel: self.struck_sentinel.has_missed_clients(),
-            has_leftover_pause: false,
         }
     }
 }

@@ -364,7 +364,7 @@ impl TrialRun {
     }
 
     /// Returns whether the program failed before it was served again.
-    pub fn exits_during_outage(&self) -> bool {
+    fn exits_during_outage(&self) -> bool {
         if !self.fails_during_load() {
             return false;
         }

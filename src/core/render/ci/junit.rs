@@ -55,9 +55,13 @@ fn test_case(case: &CiCase, recipes: &[RecipeExcerpt]) -> TestCase {
     let has_remedy = case.details.iter().any(|(label, _)| *label == "remedy");
     if has_remedy || case.status == CiCaseStatus::Failed {
         for excerpt in recipes {
-            output.push(recipe::heading(excerpt));
-            output.extend(recipe::notes(excerpt));
-            output.extend(recipe::lines(excerpt));
+            if excerpt.helps {
+                output.push(recipe::heading(excerpt));
+                output.extend(recipe::notes(excerpt));
+                output.extend(recipe::lines(excerpt));
+            } else {
+                output.extend(recipe::facts(excerpt));
+            }
         }
     }
 

@@ -1,7 +1,5 @@
 //! The sentences of a fix, and the instructions that apply a change, independent of the format.
 
-use std::iter::once;
-
 use itertools::Itertools;
 use rebound_advice::report::{FindingFix, FixStatus, SuggestedScenarioChange};
 
@@ -16,23 +14,16 @@ const COLUMN: usize = 5;
 /// Returns the change, its evidence and its price, as one paragraph each.
 fn paragraphs(fix: &FindingFix) -> Vec<String> {
     let Some(change) = fix.offered_change() else {
-        // The outcome of a trade-off would describe a change that the report does not name.
-        let absence = fix.caveat.as_ref().unwrap_or(&fix.outcome);
         let lesser = fix.offered_lesser_fix().into_iter().flat_map(paragraphs);
-        return once(absence.clone()).chain(lesser).collect();
+        return lesser.chain(fix.rejected.clone()).collect();
     };
 
     let description = match &fix.caveat {
         Some(caveat) => format!("{caveat} {}", change.description),
         None => change.description.clone(),
     };
-    let evidence = if fix.status == FixStatus::NotRun {
-        format!("Not run, so it may not help. {}", fix.outcome)
-    } else {
-        fix.outcome.clone()
-    };
 
-    let mut paragraphs = vec![description, evidence];
+    let mut paragraphs = vec![description, fix.outcome.clone()];
     if !change.cost.is_empty() {
         paragraphs.push(format!("Cost: {}", change.cost));
     }
@@ -43,12 +34,9 @@ fn paragraphs(fix: &FindingFix) -> Vec<String> {
 fn command(fix: &FindingFix) -> Option<(&'static str, &str)> {
     let fix = fix.actionable();
     let heading = match &fix.change {
-        None => "To search further for a fix:",
-        Some(change) if change.is_trade_off => return None,
+        None => "To search for a fix:",
+        Some(_) if fix.offered_change().is_none() => return None,
         Some(change) if change.edits_file() => "To print the fix as edits of the scenario:",
-        Some(change) if change.overrides.is_empty() && change.version.is_none() => {
-            "To test the changed program:"
-        }
         Some(_) => "To try the fix:",
     };
     Some((heading, fix.command.as_deref()?))
@@ -62,11 +50,15 @@ pub fn next_command(fix: Option<&FindingFix>) -> Document {
         .into()
 }
 
-/// Returns the fix after a blank line. A terminal prints its instructions only with `--verbose`.
+/// Returns the fix after a blank line, or nothing if the reruns have shown none. A terminal prints
+/// its instructions only with `--verbose`.
 pub fn section(view: ReportView, fix: &FindingFix) -> Document {
     let mut body = document::paragraphs(paragraphs(fix));
-    let mut recipes = Document::default();
+    if body.is_empty() {
+        return body;
+    }
 
+    let mut recipes = Document::default();
     if let Some(change) = fix.actionable().offered_change() {
         let mut instructions = steps(change) + file_edits(change);
         recipes = recipe::sections(&change.recipes);

@@ -13,6 +13,12 @@ pub fn heading(recipe: &RecipeExcerpt) -> String {
     ))
 }
 
+/// Returns the sentences on the library's version and on the scorecard's results.
+pub fn facts(recipe: &RecipeExcerpt) -> impl Iterator<Item = String> {
+    let notes = recipe.older_version.iter().chain(&recipe.results);
+    notes.map(|note| escape(note))
+}
+
 /// Returns the paragraphs that precede the source code: the recipe's notes, and each price.
 pub fn notes(recipe: &RecipeExcerpt) -> impl Iterator<Item = String> {
     let notes = recipe.older_version.iter().chain(&recipe.notes);
@@ -48,6 +54,15 @@ pub fn sections<'a>(recipes: impl IntoIterator<Item = &'a RecipeExcerpt>) -> Doc
         document::heading(RichText::bold(heading(recipe))) + notes + gap() + code
     };
     recipes.into_iter().map(section).collect()
+}
+
+/// Returns the section of a recipe that cures a failure of a program, and otherwise only its [`facts`].
+pub fn for_program(recipe: &RecipeExcerpt) -> Document {
+    if recipe.helps {
+        sections([recipe])
+    } else {
+        document::wide_paragraphs(facts(recipe)).below(gap())
+    }
 }
 
 /// Returns the forms of a recipe for one screen, the longest first: each option below its price, the

@@ -10,9 +10,9 @@ use rebound_cli::arguments::input::{ReportInput, read_input};
 use rebound_cli::exit::{Exit, Failure};
 use rebound_cli::output::print_warning;
 use rebound_cli::render::report::ReportDocument;
-use rebound_real_jobs::program_test::{FailoverResult, TestReport};
-use rebound_sim::results::Verdict;
-use rebound_trial::judge::{TestAcceptance, verdict};
+use rebound_real_jobs::program_test::{FailoverResult, TestFinding, TestReport};
+use rebound_sim::results::{CheckId, Verdict};
+use rebound_trial::judge::{ReasonKind, TestAcceptance, verdict};
 
 use crate::documents::RealDocument;
 
@@ -23,6 +23,19 @@ pub struct KnownFailures<'a> {
     pub(super) earlier: Vec<TestReport>,
     /// True if an option has chosen the number of runs.
     pub(super) has_own_size: bool,
+}
+
+/// Returns whether the program or its setup must change: the test has an instruction for the failure,
+/// or the program itself repeats or drops its data.
+fn needs_change(failure: &TestFinding) -> bool {
+    let damages_data = matches!(
+        failure.kind(),
+        Some(
+            ReasonKind::DroppedJob
+                | ReasonKind::Check(CheckId::DuplicateWrite | CheckId::LostMessage)
+        )
+    );
+    damages_data || !failure.remedies.is_empty()
 }
 
 impl<'a> KnownFailures<'a> {
@@ -46,12 +59,7 @@ impl<'a> KnownFailures<'a> {
 
         // A baseline must not be the answer to a regression, or to a loss of old data.
         let is_past_help = |row: &FailoverResult| {
-            !row.has_regressed()
-                && !row.loses_old_data()
-                && row
-                    .failures
-                    .iter()
-                    .all(|failure| failure.remedies.is_empty())
+            !row.has_regressed() && !row.loses_old_data() && !row.failures.iter().any(needs_change)
         };
         // No baseline lets a program pass that was not tested.
         let is_untested = report.programs.iter().any(|one| !one.untried.is_empty());

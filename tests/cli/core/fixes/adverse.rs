@@ -32,7 +32,7 @@ fn a_detection_time_that_races_with_a_restart_is_no_fix() {
         let fix = fix_of_crash(with_sentinel("5s", command));
 
         assert!(fix["change"].is_null(), "{fix}");
-        let outcome = fix["outcome"].as_str().unwrap();
+        let outcome = fix["rejected"].as_str().unwrap();
         assert!(
             outcome.contains("Rejected: down-after-milliseconds=2000, because it loses"),
             "{outcome}"

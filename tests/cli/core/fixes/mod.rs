@@ -113,20 +113,14 @@ fn a_clean_run_has_no_fix() {
 
 #[test]
 #[ignore = "large: the run must have too many events for the budget of a search"]
-fn a_run_beyond_the_budget_gets_its_remedy_as_not_run() {
+fn a_run_beyond_the_budget_gets_a_search_instead_of_a_guess() {
     let lab = Lab::empty();
     let line = "run handover-slow --set readers:count=75";
     let fix = json_of(&lab, line)["fix"].take();
 
-    assert_eq!(
-        (&fix["status"], &fix["change"]["description"]),
-        (&json!("not-run"), &json!(UPGRADE))
-    );
-    assert_eq!(fix.get("reruns"), None);
-    assert_eq!(
-        fix["command"],
-        "rebound sweep handover-slow --set readers:count=75 --seeds 0..20 --version 8.0"
-    );
+    assert_eq!(fix["status"], "none-found");
+    assert_eq!(fix.get("change"), None);
+    assert!(fix["command"].to_string().contains("--suggest"), "{fix}");
 }
 
 #[test]
@@ -210,7 +204,7 @@ fn a_lost_transaction_gets_the_release_that_aborts_it_unless_its_client_then_nev
     // This library never follows the redirect of a transaction.
     let fix = json_of(&lab, "run transactions.yaml")["fix"].take();
     let veto = "upgrade to 8.0, because it adds an outage that never ends";
-    assert!(fix["outcome"].to_string().contains(veto), "{fix}");
+    assert!(fix["rejected"].to_string().contains(veto), "{fix}");
 }
 
 #[test]
@@ -228,6 +222,9 @@ fn a_change_that_gives_up_a_safeguard_is_no_fix() {
 
     let fix = json_of(&lab, "run s.json")["fix"].take();
     assert_eq!(fix["status"], "none-found", "{fix}");
+    let text = lab.shell("rebound run s.json").stdout;
+    assert!(!text.contains("\nfix "), "{text}");
+
     let ranked = json_of(&lab, "compare s.json --suggest --seeds 0..5");
     assert_eq!(
         ranked["variants"]["rows"][1]["label"],

@@ -16,7 +16,6 @@ use super::detection::FailureTimers;
 use super::failover_delays;
 use super::knowledge::answer_expiries;
 use super::obstacle::{ClientActivity, Obstacle, OutagePhaseCause};
-use super::servers::{ServerObstacle, WritePause};
 use super::subscribers::silence_of;
 use super::view::{AvailableServers, ClientView};
 use crate::state::recording::{ClientChange, OpenCommand, OutageRecorder};
@@ -141,16 +140,6 @@ impl DiagnosedOutage {
     /// Returns whether two outages differ in their clients and in their longest phases' obstacles.
     pub fn is_independent_of(&self, other: &DiagnosedOutage) -> bool {
         self.outage.client != other.outage.client && self.main_obstacle() != other.main_obstacle()
-    }
-
-    /// Returns whether a node held the client's commands after its manual failover had ended.
-    pub fn has_leftover_pause(&self) -> bool {
-        self.phases.iter().any(|(_, obstacle, _)| {
-            matches!(
-                obstacle,
-                Obstacle::Servers(ServerObstacle::Paused(_, WritePause::Leftover))
-            )
-        })
     }
 
     fn main_obstacle(&self) -> Option<Obstacle> {

@@ -33,24 +33,16 @@ pub enum ClientRemedy {
     RestartConsumer,
     /// Its consumer kept dialling a node that was down.
     MoveConsumer,
-    /// It resent a write that had taken effect.
-    MakeIdempotent,
-    /// It lost the reply to a pop.
-    ReliableQueue,
     /// It did not follow a redirect properly.
     FollowRedirects,
     /// It paused before an attempt that would have succeeded.
     RetrySooner,
-    /// It called a script that the server did not have.
-    ReloadScripts,
     /// Its subscriber waited on a connection that had gone silent.
     PingSubscription,
     /// Its subscriber stayed at a node that did not get the primary's messages.
     SubscribeAtPrimary,
     /// It asked only a Sentinel that was down or frozen.
     TryOtherSentinels,
-    /// It resent a write whose reply depends on the first execution.
-    RepeatFirstReply,
     /// It followed a redirect to a name, but stayed with a node to which the name no longer led.
     ReconnectOnSelfRedirect,
     /// It kept writing to a demoted primary, and followed no name, Sentinel or redirect.

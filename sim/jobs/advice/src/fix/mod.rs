@@ -21,14 +21,12 @@ pub use harm::TargetHarm;
 pub use pairs::{PairedRuns, RunPair};
 pub use reruns::{PlannedRun, Rerun, Reruns, RunExecutor};
 
-use crate::change::{Change, ChangeSet};
-use crate::programs::proven_remedy;
-use crate::remedy::{Property, Situation};
+use crate::change::ChangeSet;
+use crate::remedy::Situation;
 use crate::report::{FindingFix, FixReruns, FixStatus};
 use crate::rule::{ChangeAssessment, ChangeEffect};
 use crate::search;
 use crate::symptom::HarmSymptoms;
-use crate::table::PROGRAM_CHANGE;
 use diagnosis::DiagnosedRun;
 
 /// The [work](rebound_sim::scenario::Plan::work_of) of all reruns of one search, which takes about
@@ -76,10 +74,10 @@ impl<'a> FlaggedRun<'a> {
 
         if self.case.version.binaries().is_some() || self.case.plan.has_external_clients() {
             let reason = "Reruns of real processes take too long.";
-            return Ok(Some(self.without_reruns(worst, reason)));
+            return Ok(Some(none_found(worst, reason.to_owned())));
         }
         if MIN_RUNS * self.case.plan.work_of(self.report.effective_events()) > budget {
-            return Ok(Some(self.without_reruns(worst, OVER_BUDGET)));
+            return Ok(Some(self.beyond_budget(worst)));
         }
 
         let mut reruns = Reruns::new(executor, self.case.clone());
@@ -124,17 +122,10 @@ impl<'a> FlaggedRun<'a> {
             return Ok(self.measured(target, changes, pairs, found.assessment));
         }
 
-        let tried = experiment.screened;
-        let is_untried = |change: &Change| tried.iter().all(|(other, _)| other != change);
-        if reruns.is_exhausted
-            && let Some(change) = self.diagnosed(target).into_iter().find(is_untried)
-        {
-            return Ok(self.not_run(target, change, OVER_BUDGET));
-        }
-
-        let mut fix = none_found(target, words::none_helps(target.harm, &tried));
+        let mut fix = none_found(target, String::new());
+        fix.rejected = words::rejection(&experiment.screened);
         if reruns.is_exhausted {
-            fix.outcome += " The search ran out of budget.";
+            fix.outcome = "The search ran out of budget.".to_owned();
             fix.command = command::to_search(&self.case);
         }
         Ok(fix)
@@ -164,7 +155,7 @@ impl<'a> FlaggedRun<'a> {
                 let mut fix = self.measured(target, changes, pairs, found.assessment);
                 if found.assessment.is_offered() {
                     let harm = words::name(target.harm);
-                    fix.caveat = Some(format!("The next change helps only against {harm}."));
+                    fix.caveat = Some(format!("This helps only against {harm}."));
                     return Ok(Some(fix));
                 }
                 trade_off.get_or_insert(fix);
@@ -173,16 +164,8 @@ impl<'a> FlaggedRun<'a> {
         Ok(trade_off)
     }
 
-    fn without_reruns(&self, target: FixTarget<'_>, reason: &str) -> FindingFix {
-        if let Some(change) = self.diagnosed(target).into_iter().next() {
-            return self.not_run(target, change, reason);
-        }
-
-        let harm = words::name(target.harm);
-        let mut fix = none_found(
-            target,
-            format!("No change was tried against {harm}. {reason}"),
-        );
+    fn beyond_budget(&self, target: FixTarget<'_>) -> FindingFix {
+        let mut fix = none_found(target, OVER_BUDGET.to_owned());
 
         let symptoms = self.symptoms(target.harm);
         let guesses = self.situation(&symptoms).candidates();
@@ -214,30 +197,6 @@ impl<'a> FlaggedRun<'a> {
         }
     }
 
-    /// Returns the changes that may be offered without a run, the most direct first.
-    fn diagnosed(&self, target: FixTarget<'_>) -> Vec<Change> {
-        let symptoms = self.symptoms(target.harm);
-        let situation = self.situation(&symptoms);
-        let mut changes = situation.diagnosed();
-        if target.harm.worse_harms().contains(&Harm::FailedCommands) {
-            changes.retain(|change| !change.remedy.has(Property::AddsErrors));
-        }
-
-        // No setting changes a program, so its remedy is only words.
-        let plan = &self.case.plan;
-        let client = target.finding.client_id();
-        if client.is_some_and(|client| plan.is_external(client))
-            && let Some(remedy) = proven_remedy(target.finding, plan, self.outages)
-        {
-            let change = situation.change(&PROGRAM_CHANGE, String::new());
-            changes.insert(
-                0,
-                change.with_sentence(format!("Change the clients. {remedy}")),
-            );
-        }
-        changes
-    }
-
     /// Returns the fix for `changes`, which have the `assessment` in these runs.
     fn measured(
         &self,
@@ -256,13 +215,8 @@ impl<'a> FlaggedRun<'a> {
         } else {
             FixStatus::Confirmed
         };
-        let caveat = if assessment.adds_worse_harm {
-            Some(words::only_trade_off(target.harm))
-        } else if counts.harmed_after > Some(0) {
-            Some(words::partial_gain(target.harm))
-        } else {
-            None
-        };
+        let is_partial = !assessment.adds_worse_harm && counts.harmed_after > Some(0);
+        let caveat = is_partial.then(|| words::partial_gain(target.harm));
 
         let mut change = changes.describe(&self.case.plan);
         change.recommended = status == FixStatus::Confirmed;
@@ -290,16 +244,6 @@ impl<'a> FlaggedRun<'a> {
             ..none_found(target, outcome)
         }
     }
-
-    fn not_run(&self, target: FixTarget<'_>, change: Change, reason: &str) -> FindingFix {
-        let change = ChangeSet::of_one(change, &self.case.plan).describe(&self.case.plan);
-        FindingFix {
-            status: FixStatus::NotRun,
-            command: command::to_try(&self.case, &change, 0),
-            change: Some(change),
-            ..none_found(target, reason.to_owned())
-        }
-    }
 }
 
 fn none_found(target: FixTarget<'_>, outcome: String) -> FindingFix {
@@ -311,6 +255,7 @@ fn none_found(target: FixTarget<'_>, outcome: String) -> FindingFix {
         caveat: None,
         change: None,
         outcome,
+        rejected: None,
         reruns: None,
         command: None,
         lesser_fix: None,

@@ -10,7 +10,7 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 
 use super::*;
-use crate::change::ChangeBasis;
+use crate::change::{Change, ChangeBasis};
 use crate::remedy::Remedy;
 use crate::search::ChangeExperiment;
 
@@ -367,7 +367,7 @@ phases: {load_until: 8s}";
     };
 
     for (budget, status) in [
-        (0, FixStatus::NotRun),
+        (0, FixStatus::NoneFound),
         (
             7 * flagged.case.plan.work_of(report.effective_events()),
             FixStatus::Unconfirmed,
@@ -376,8 +376,9 @@ phases: {load_until: 8s}";
     ] {
         let fix = flagged.fix(&ModelExecutor, budget).unwrap().unwrap();
         assert_eq!(fix.status, status);
+        assert_eq!(fix.change.is_none(), status == FixStatus::NoneFound);
         assert_eq!(
-            fix.change.unwrap().recommended,
+            fix.change.is_some_and(|change| change.recommended),
             status == FixStatus::Confirmed
         );
     }

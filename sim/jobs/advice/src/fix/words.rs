@@ -51,34 +51,18 @@ pub(super) fn partial_gain(harm: TargetHarm) -> String {
     format!("This does not end {}, but helps.", name(harm))
 }
 
-/// Returns the sentence that a report prints in place of a trade-off.
-pub(super) fn only_trade_off(harm: TargetHarm) -> String {
-    let harm = name(harm);
-    format!("No change that was tried helps against {harm} without adding a worse harm.")
-}
-
-/// Says that no change helps.
-pub(super) fn none_helps(harm: TargetHarm, tried: &[(Change, ChangeScreening)]) -> String {
-    let harm = name(harm);
-    if tried.is_empty() {
-        return format!("No change is known that helps against {harm}.");
-    }
-
-    // The diagnosis may lead the reader to a change that does harm, so the first such one is named.
-    let warning = tried.iter().find_map(|(change, screening)| {
+/// Warns of the first change to which the diagnosis may lead the reader, and which did harm.
+pub(super) fn rejection(tried: &[(Change, ChangeScreening)]) -> Option<String> {
+    tried.iter().find_map(|(change, screening)| {
         if change.basis != ChangeBasis::Diagnosis {
             return None;
         }
         Some(format!(
-            " Rejected: {}, because {}.",
+            "Rejected: {}, because {}.",
             change.label,
             screening.veto()?
         ))
-    });
-    format!(
-        "No change that was tried helps against {harm}.{}",
-        warning.unwrap_or_default()
-    )
+    })
 }
 
 /// Returns the effect of a change on `harm`, its price, and the findings that remain.

@@ -95,7 +95,7 @@ impl ClientProfile {
         usage.longest_command = usage.longest_command.max(other.usage.longest_command);
     }
 
-    pub(super) fn recipes(&self) -> Vec<FittedRecipe> {
+    fn recipes(&self) -> Vec<FittedRecipe> {
         self.libraries.recipes(&self.usage)
     }
 

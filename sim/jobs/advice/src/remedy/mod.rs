@@ -138,8 +138,6 @@ pub enum Property {
     RisksDataByDegree,
     /// It gives up availability in failures that no drill need show.
     RisksAvailability,
-    /// It ends a wait with an error, so only a run can show whether it is worth that.
-    AddsErrors,
     /// It only turns redirects off or delays them. That can silence a check while the clients suffer
     /// as much as before, so it is tried last.
     HidesHarm,

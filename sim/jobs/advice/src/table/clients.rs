@@ -26,12 +26,6 @@ const SECOND: Duration = Duration::secs(1);
 const REACH_PRICE: &str = "The clients must be able to reach every node.";
 const SLOT_MAP_PRICE: &str = "The nodes receive more CLUSTER SLOTS requests.";
 
-/// A change to a program's own code, which gets its sentence from the diagnosis.
-pub(crate) static PROGRAM_CHANGE: Remedy = Remedy {
-    name: "program-change",
-    ..ROW
-};
-
 /// The columns that the waits before a redirect share. A wait of over 500 ms would be an outage of
 /// its own.
 const WAIT: Remedy = Remedy {
@@ -184,7 +178,6 @@ pub(super) const ROWS: &[Remedy] = &[
         edit: clients("client timeouts", set_timeouts),
         sentence: Built(|_| general_sentence(ClientRemedy::SetTimeout).to_owned()),
         price: "A slow or paused command fails, or is sent again and may run twice.",
-        properties: &[AddsErrors],
         ..ROW
     },
     Remedy {
@@ -193,7 +186,6 @@ pub(super) const ROWS: &[Remedy] = &[
         edit: clients("reconnect after READONLY", leave_replica),
         sentence: Built(|_| general_sentence(ClientRemedy::ReconnectOnReadonly).to_owned()),
         price: "That command still fails, and the next one needs a new connection.",
-        properties: &[AddsErrors],
         ..ROW
     },
     Remedy {
@@ -231,7 +223,6 @@ pub(super) const ROWS: &[Remedy] = &[
              sending it again.",
         ),
         price: "The application gets an error for a command that may have run.",
-        properties: &[AddsErrors],
         ..ROW
     },
     Remedy {
@@ -247,7 +238,7 @@ pub(super) const ROWS: &[Remedy] = &[
         ],
         edit: Edit::Recipe,
         price: "See the comment \"Price\" in the recipe.",
-        properties: &[SuitsDeployments, AddsErrors],
+        properties: &[SuitsDeployments],
         ..ROW
     },
     Remedy {

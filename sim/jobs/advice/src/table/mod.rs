@@ -8,7 +8,6 @@ mod settings;
 mod tests;
 mod topology;
 
-pub(crate) use clients::PROGRAM_CHANGE;
 pub(crate) use releases::LATER_RELEASE;
 pub use settings::{MAX_LAG_SECONDS, SAFE_DETECTION};
 

@@ -54,7 +54,9 @@ fn describe(changes: &[Change], plan: &Plan) -> SuggestedScenarioChange {
 
 fn apply(change: Change, plan: &Plan) -> Plan {
     let name = change.remedy.name;
-    let changed = ChangeSet::of_one(change, plan).apply(plan, plan.version);
+    let changed = ChangeSet::new(&[change], plan)
+        .unwrap()
+        .apply(plan, plan.version);
     let (changed, _) = changed.unwrap_or_else(|| panic!("{name} makes the scenario invalid"));
     Plan::clone(&changed)
 }

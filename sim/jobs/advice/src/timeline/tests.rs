@@ -25,7 +25,9 @@ fn procedures(plan: &Plan) -> Vec<(String, Plan)> {
 
     let apply = |change: Change| {
         let label = change.label.clone();
-        let changed = ChangeSet::of_one(change, plan).apply(plan, plan.version);
+        let changed = ChangeSet::new(&[change], plan)
+            .unwrap()
+            .apply(plan, plan.version);
         let changed = Plan::clone(&changed.expect(&label).0);
         (label, changed)
     };

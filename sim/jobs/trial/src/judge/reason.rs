@@ -1,7 +1,7 @@
 //! The reasons why a trial is not "ok", and the names under which reports store them.
 
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, Harm};
+use rebound_scenario::results::{CheckId, Harm};
 use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use rebound_scenario::scenario::programs::requests::DroppedJob;
 use serde::de::{self, Unexpected};
@@ -343,11 +343,6 @@ impl TrialReason {
     /// Returns the name of its finding's cause, which is empty without a finding.
     pub fn cause(&self) -> &str {
         self.fact().map_or("", |fact| &fact.finding.cause)
-    }
-
-    /// Returns whether it is about a loop without a pause, whether or not that ended the run.
-    pub fn is_busy_loop(&self) -> bool {
-        matches!(self, Self::BusyLoop(_)) || Cause::ends_run(self.cause())
     }
 
     /// Returns the affected request of a program.

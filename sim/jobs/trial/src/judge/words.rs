@@ -227,7 +227,7 @@ fn describe_slow_recovery(outage: &MeasuredOutage, length: OutageLength) -> Stri
     };
 
     format!(
-        "{} was not served {lasted}, although the servers had recovered: a correct client would \
+        "{} was not served {lasted}, although a primary was available: a correct client would \
          have been served for {} of that time.",
         outage.client,
         short_span(outage.client_ns)

@@ -36,6 +36,7 @@ pub enum BlindSpotKind {
     /// It may repeat an executed transaction with values that it has read again.
     RecomputedTransaction,
     /// Several connections send one kind of request, which goes on if some of their workers die.
+    /// Only earlier releases stored it.
     DeadWorker,
     /// No client publishes keyspace notifications, so no missing one can be counted.
     KeyspaceNotification,
@@ -95,12 +96,12 @@ pub(super) fn find(plan: &Plan) -> Vec<BlindSpot> {
         finder.add_words(words);
         finder.add_claim(words);
 
-        // A resend is neither a further call nor a further worker.
+        // A resend is no further call.
         if let (client, Some(command)) = observed.commands.origin(id)
             && seen_commands.insert((client, command))
             && let Some(request) = clients.command_request(client, command)
         {
-            finder.add_command(&request, words, observed.commands.connection(id).0);
+            finder.add_command(&request, words);
         }
     }
 
@@ -128,14 +129,6 @@ struct BlindSpotFinder<'a> {
     claims: BTreeSet<&'a str>,
     /// Those of them that were deleted again.
     released_claims: BTreeSet<&'a str>,
-    /// By kind of request and node, because a cluster's client has a connection for each node.
-    senders: BTreeMap<(String, Option<u16>), SendingConnections>,
-}
-
-#[derive(Default)]
-struct SendingConnections {
-    all: BTreeSet<u32>,
-    latest: u32,
 }
 
 impl<'a> BlindSpotFinder<'a> {
@@ -195,7 +188,7 @@ impl<'a> BlindSpotFinder<'a> {
     }
 
     /// Examines a data command, whose first request had these `words`.
-    fn add_command(&mut self, request: &ProgramRequest, words: &'a str, connection: u32) {
+    fn add_command(&mut self, request: &ProgramRequest, words: &'a str) {
         let pattern = request.pattern();
         if request.risk == RequestRisk::Consumes {
             self.note(BlindSpotKind::PoppedElement, &pattern);
@@ -208,15 +201,6 @@ impl<'a> BlindSpotFinder<'a> {
             && !self.accumulating_writes.insert(words)
         {
             self.note(BlindSpotKind::IdenticalRequests, &pattern);
-        }
-
-        // A client that only reconnects never returns to an earlier connection.
-        let node = request.node.map(|node| node.0);
-        let senders = self.senders.entry((pattern.clone(), node)).or_default();
-        let has_returned = !senders.all.insert(connection) && senders.latest != connection;
-        senders.latest = connection;
-        if has_returned {
-            self.note(BlindSpotKind::DeadWorker, &pattern);
         }
     }
 }

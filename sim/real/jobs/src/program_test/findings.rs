@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use rebound_advice::programs::program_remedies;
+use rebound_advice::programs::setup_instruction;
 use rebound_diagnosis::exchange::{ExchangeFocus, WireExchange};
 use rebound_engine::Duration;
 use rebound_pool::Error;
@@ -228,15 +228,15 @@ impl Combination<'_> {
         };
 
         let run = &measured.runs[reason.run()];
-        let mut profile = self.control.profile.clone();
-        profile.add_run(run);
         if remark.result == TrialResult::Failed {
+            let mut profile = self.control.profile.clone();
+            profile.add_run(run);
             let combined = result.profile.get_or_insert_with(|| profile.clone());
             combined.include(&profile);
         }
 
         let remedies = if remark.result > TrialResult::Accepted {
-            program_remedies(run, reason, &profile)
+            setup_instruction(run, reason).into_iter().collect()
         } else {
             Vec::new()
         };

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 use itertools::Itertools;
-use rebound_advice::programs::{ClientProfile, program_remedies, recipe_symptom};
+use rebound_advice::programs::{ClientProfile, recipe_symptom, setup_instruction};
 use rebound_batch::saved_seed;
 use rebound_engine::{Duration, Time};
 use rebound_pool::Error;
@@ -139,7 +139,9 @@ fn judge_failovers(
         if let Some(symptom) = recipe_symptom(reason.kind(), &controlled.run.outages) {
             symptoms.borrow_mut().push((failover, symptom));
         }
-        program_remedies(controlled.run, reason, &profile)
+        setup_instruction(controlled.run, reason)
+            .into_iter()
+            .collect()
     });
     let symptoms = symptoms.into_inner();
 

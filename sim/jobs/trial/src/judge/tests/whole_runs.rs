@@ -96,7 +96,6 @@ fn measure(edit: Edit) -> MeasuredTrial {
             },
             idle_periods: Vec::new(),
             has_struck_unused_sentinel: false,
-            has_leftover_pause: false,
         };
         edit(&mut run, end);
         Ok::<_, ()>(run)
