@@ -107,7 +107,8 @@ fn the_suggested_replay_follows_the_explained_client() {
     let plain = format!("rebound replay s.yaml --seed {SEED}");
     let expected = lab.shell(&format!("{plain} --client {explained}")).stdout;
     assert!(expected.contains("BOUNCE"), "{expected}");
-    for command in [&plain, text.lines().last().unwrap()] {
+    let suggested = text.lines().find(|line| line.starts_with("rebound replay"));
+    for command in [&plain, suggested.expect(&text)] {
         assert_eq!(lab.shell(command).stdout, expected, "{command}");
     }
 }

@@ -42,7 +42,7 @@ fn a_random_fault_is_drawn_when_it_happened_and_nothing_unobserved_is() {
 #[test]
 fn a_flagged_run_shows_the_nodes_that_changed_and_the_command_that_keeps_it() {
     let text = Lab::empty()
-        .shell("rebound run cluster-primary-crash --seed 3")
+        .shell("rebound run cluster-primary-crash --seed 3 --verbose")
         .stdout;
     for part in [
         "down×",

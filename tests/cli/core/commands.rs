@@ -78,9 +78,8 @@ fn a_flagged_run_shows_the_chain_and_the_replay_command() {
         "handover-slow under 8.0.0-rc1, seed 3: flagged",
         "  writes       0 lost, 0 executed twice",
         "\nbounce from ",
-        "old → new:6379            replica, failover-in-progress, link down",
-        "new → old:6379    BOUNCE  replica, link up",
-        " more hops\n",
+        "to old: GET #",
+        "→ -REDIRECT old:6379",
         " more like it; ",
         "both were replicas",
     ] {
@@ -89,7 +88,11 @@ fn a_flagged_run_shows_the_chain_and_the_replay_command() {
     assert!(out.lines().all(|line| line.chars().count() <= 100), "{out}");
     assert_eq!(out.matches("\nbounce from ").count(), 2);
 
-    let last = out.lines().last().expect("a last line");
+    assert_eq!(out.lines().last(), out.lines().next());
+    let last = out
+        .lines()
+        .rfind(|line| line.starts_with("rebound "))
+        .expect(out);
     let pasted = lab.shell(last);
     assert_eq!((pasted.code, pasted.stderr.as_str()), (1, ""), "{last}");
     let replay = bounce["replay"].as_str().expect("a command");
@@ -184,7 +187,11 @@ fn a_recorded_schedule_gives_the_same_run() {
     assert_eq!((code, &recorded), (again, &followed));
     assert_eq!(code, 1);
     let text = lab.run(&run("--schedule"));
-    let last = text.stdout.lines().last().expect("a last line");
+    let last = text
+        .stdout
+        .lines()
+        .rfind(|line| line.starts_with("rebound "));
+    let last = last.expect("a command");
     assert!(last.ends_with("--schedule s.json"), "{last}");
     assert_eq!(lab.shell(last).code, 1);
 }

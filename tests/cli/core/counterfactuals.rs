@@ -127,7 +127,9 @@ fn the_commands_of_cause_follow_its_schedule() {
 
 #[test]
 fn a_run_and_its_page_say_how_to_remove_the_step_that_it_depends_on() {
-    let lab = lab_with(MIXED);
+    let needless_step =
+        "  - {at: 4s, do: {command: {node: new, run: [CONFIG SET repl-timeout 50]}}}\nphases:";
+    let lab = lab_with(&MIXED.replace("phases:", needless_step));
     let text = lab.run(&["run", "s.yaml", "--no-advice", "--html", "page.html"]);
     let sentence = "`--set without=timeline.0` removes it.";
     assert!(

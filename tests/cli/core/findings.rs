@@ -147,11 +147,8 @@ fn the_main_finding_is_a_command_that_failed_if_commands_failed() {
 }
 
 #[test]
-fn a_crowded_report_has_its_trace_hash_and_the_command_that_keeps_it() {
+fn a_crowded_report_has_the_command_that_keeps_it() {
     let ended = Lab::empty().run(&["run", &input("fix-adds-errors")]);
-    let (_, report) = run("fix-adds-errors", &[]);
-    let hash = report["trace_hash"].as_str().unwrap();
-    assert!(ended.stdout.contains(hash), "{}", ended.stdout);
     assert!(ended.stdout.contains("--keep --seed 1"), "{}", ended.stdout);
 }
 

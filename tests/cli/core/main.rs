@@ -15,6 +15,7 @@ mod drawn;
 mod equivalence;
 mod explanations;
 mod findings;
+mod first_screens;
 mod fixes;
 mod flagged_seeds;
 mod formats;

@@ -48,23 +48,21 @@ fn last_line(text: &str) -> &str {
 }
 
 #[test]
-#[ignore = "large: follows the printed commands from a sweep through two retests to wider sweeps"]
+#[ignore = "large: follows the printed commands from a sweep through a retest to a wider sweep"]
 fn printed_commands_lead_from_a_sweep_to_a_green_check_that_changes_no_file() {
     let (lab, kept) = lab_with_kept_seed();
     let before = lab.read(FILE);
     let plain = lab.run(&["check"]).stdout;
-    assert_eq!(last_line(&plain), "rebound check --version 9.2.2");
+    assert!(!plain.contains("rebound check"), "{plain}");
 
-    for printed in [&kept, &plain] {
-        let ended = lab.shell(last_line(printed));
-        let text = unwrapped(&ended);
-        assert_eq!(ended.code, 0, "{text}");
-        assert!(text.contains("bounce is gone"), "{text}");
-        assert!(text.contains("its schedule or 19 other seeds"), "{text}");
+    let ended = lab.shell(last_line(&kept));
+    let text = unwrapped(&ended);
+    assert_eq!(ended.code, 0, "{text}");
+    assert!(text.contains("bounce is gone"), "{text}");
+    assert!(text.contains("its schedule or 19 other seeds"), "{text}");
 
-        let wider = lab.shell(&last_line(&ended.stdout).replace("0..100", "0..2"));
-        assert_eq!((wider.code, &*wider.stderr), (0, ""));
-    }
+    let wider = lab.shell(&last_line(&ended.stdout).replace("0..100", "0..2"));
+    assert_eq!((wider.code, &*wider.stderr), (0, ""));
     assert_eq!(lab.read(FILE), before);
 }
 

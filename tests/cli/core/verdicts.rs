@@ -444,7 +444,11 @@ fn the_answer_comes_first_and_fits_a_screen() {
     );
     assert!(!text.contains(" 0 lost") && !text.contains("p99"), "{text}");
     let verbose = lab.run(&["run", SLOW, "--verbose"]).stdout;
-    assert_says(&verbose, usize::MAX, &[answer, "0 lost", "p99", "BOUNCE"]);
+    assert_says(
+        &verbose,
+        usize::MAX,
+        &[answer, "0 lost", "p99", "-REDIRECT"],
+    );
     for (scenario, lines) in one_in(
         2,
         [

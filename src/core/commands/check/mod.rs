@@ -190,7 +190,11 @@ fn check_folder(
             print_kept(arguments, &checks, options);
             cases::add(ci_report, &checks.items, &checks.changes, &report.warnings);
             cases::add_skipped(ci_report, &report.skipped);
-            next::for_flagged_seeds(arguments, &checks.items)
+            if arguments.keep {
+                next::for_flagged_seeds(arguments, &checks.items)
+            } else {
+                Vec::new()
+            }
         }
         CheckMode::Retest => {
             cases::add(ci_report, &checks.items, &[], &[]);

@@ -14,7 +14,7 @@ use crate::render::text::keep_advice::KeepAdvice;
 /// The most commands that a report suggests.
 pub const MAX_COMMANDS: usize = 3;
 
-/// Returns the commands that look for a fix of the seeds that are still flagged.
+/// Returns the commands that look for a fix of the flagged seeds that have just been kept.
 ///
 /// The fix of a real server or a program is the user's own, so no command can name it.
 pub fn for_flagged_seeds(

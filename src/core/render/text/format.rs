@@ -10,8 +10,8 @@ use rebound_batch::explain::RunExplanation;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BounceCounts, CallCounts, Cause, Causes, CheckId, ClientCounts, CommandCounts, Finding,
-    JudgedExtent, MODEL, RedirectChainHop, RedirectCounts, ResyncCounts, RunReport,
-    ScenarioTestTotals, SweepReport, UnjudgedRepeatKind, Verdict, WriteCounts,
+    JudgedExtent, MODEL, RedirectCounts, ResyncCounts, RunReport, ScenarioTestTotals, SweepReport,
+    UnjudgedRepeatKind, Verdict, WriteCounts,
 };
 use rebound_sim::scenario::{escape, shell_word, truncate};
 use rebound_sim::valkey::Behaviour;
@@ -19,8 +19,8 @@ use rebound_view::{ClientStateReport, StoryLine};
 use textwrap::core::display_width;
 
 use super::table::TextAlign::Left;
-use crate::output::{Output, ReportView, Style};
-use crate::render::document::{Document, RichText, Table, VALUE_COLUMN, fact};
+use crate::output::{Output, Style};
+use crate::render::document::{Document, VALUE_COLUMN, fact};
 use crate::render::text::width;
 
 pub use rebound_view::{count, grouped, short_span};
@@ -476,29 +476,6 @@ pub fn finding_background(
     let why = origin.map(|origin| origin.why.clone());
     let steps = super::required_steps::sentence(finding, report, explanation);
     why.into_iter().chain(steps).collect()
-}
-
-/// Returns a table of a redirect chain, omitting the middle of a long one.
-pub fn chain(view: ReportView, hops: &[RedirectChainHop]) -> Document {
-    let table = Table::new("Redirects").compact().number("time");
-    let mut table = table.texts(["redirect", "", "", "belief"]);
-    let (head, tail) = if view.is_terminal() { (6, 3) } else { (20, 20) };
-    let between = hops.len().saturating_sub(head + tail);
-
-    for (index, RedirectChainHop { at_ns, what }) in hops.iter().enumerate() {
-        if between < 2 || !(head..head + between).contains(&index) {
-            table.row([
-                instant(*at_ns).into(),
-                format!("{} → {}", what.node, what.to).into(),
-                what.via.as_deref().unwrap_or_default().into(),
-                RichText::styled(Style::Bad, if what.bounce { "BOUNCE" } else { "" }),
-                RichText::from(&what.belief),
-            ]);
-        } else if index == head {
-            table.row([format!("… {} more hops", grouped(between as u64))]);
-        }
-    }
-    Document::from((!hops.is_empty()).then(|| table.into())).indented(4)
 }
 
 /// Returns the checks that can have findings on these real servers, or on the model.

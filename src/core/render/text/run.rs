@@ -8,8 +8,8 @@ use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_view::chart::RunChart;
 
 use super::format::{
-    RunOrSweepMetrics, abridged, chain, count, events, figure_rows, grouped, not_judged_row,
-    run_title, timeline_fragment, unvalidated_row,
+    RunOrSweepMetrics, abridged, count, events, figure_rows, grouped, not_judged_row, run_title,
+    timeline_fragment, unvalidated_row,
 };
 use super::summary::causes::RunCauses;
 use super::summary::{
@@ -25,7 +25,7 @@ use crate::render::document::{
 /// The parts of a run's text that its report does not determine.
 #[derive(Default)]
 pub struct RunOutputExtras<'a> {
-    /// The command that replays the run. It is the last line of a flagged run.
+    /// The command that replays the run.
     pub replay: &'a str,
     /// The command to try next, with its heading.
     pub next: Option<Document>,
@@ -62,7 +62,8 @@ pub fn document(view: ReportView, report: &RunReport, context: &RunOutputExtras<
     let mut layout = OneScreenReport::default();
     let deciding = report.verdict_for(context.fail_on.unwrap_or(&Owner::ALL));
     let excuse = owners::excuse(context.fail_on, report.verdict, deciding);
-    layout.required(title(verdict_line(report) + excuse));
+    let verdict = title(verdict_line(report) + excuse);
+    layout.required(verdict.clone());
 
     // Such a run lacks a setting, a known mistake or a hook of the deployment, so its figures
     // describe another one.
@@ -79,7 +80,7 @@ pub fn document(view: ReportView, report: &RunReport, context: &RunOutputExtras<
     if has_body {
         add_causes(&mut layout, view, report, context);
         add_remarks(&mut layout, view, report, context);
-        add_figures(&mut layout, view, report, context);
+        layout.optional_paragraph(|layout| add_figures(layout, view, report, context));
     } else if report.verdict == Verdict::Inconclusive
         && let Some(caveat) = SummaryOpening::of_run(report, &context.explanation)
             .caveats
@@ -95,6 +96,15 @@ pub fn document(view: ReportView, report: &RunReport, context: &RunOutputExtras<
             layout.required(gap());
         }
         layout.required(command(context.replay));
+    }
+
+    // The first line of a long report scrolls away.
+    if report.verdict == Verdict::Flagged && !view.is_quiet {
+        layout.optional(PartRank::Chart, gap());
+        layout.required(verdict.only_in_terminal());
+        if !view.is_verbose {
+            layout.limit_extras();
+        }
     }
 
     layout.render(view)
@@ -175,6 +185,9 @@ pub fn add_causes(
         None => layout.required(caveats),
     }
     layout.required(wrap(&opening.impact).classed("answer"));
+    if !view.is_verbose {
+        layout.required(bounces::first_names(report));
+    }
     layout.required(opening.tested.as_ref().map(wrap));
     if report.stopped.is_none() && report.steps.iter().any(StepReport::failed) {
         let advice = "Fix the step that failed, or give it \"may_fail\": true.";
@@ -253,7 +266,6 @@ pub fn add_figures(
     report: &RunReport,
     context: &RunOutputExtras<'_>,
 ) {
-    layout.required(gap());
     if let Some(chart) = context.chart {
         let rows = |has_series| lines(chart::rows(chart, MAX_CHART_NODES, has_series));
         layout.first_fitting(
@@ -288,7 +300,7 @@ pub fn add_figures(
             "`rebound report` writes a page"
         };
         layout.optional(
-            PartRank::Evidence,
+            PartRank::Figures,
             fact("more", format!("--verbose prints details; {more}")),
         );
     }
@@ -299,10 +311,12 @@ pub fn add_figures(
     } else {
         ""
     };
-    layout.required(fact_with(
-        "trace",
-        line(format!("{}{reproduced}", report.trace_hash)),
-    ));
+    let trace = fact_with("trace", line(format!("{}{reproduced}", report.trace_hash)));
+    if report.verdict == Verdict::Flagged {
+        layout.optional(PartRank::Figures, trace);
+    } else {
+        layout.required(trace);
+    }
 }
 
 /// Returns the figures that only `--verbose` prints.
@@ -375,7 +389,5 @@ fn article(causes: &RunCauses<'_>, finding: &Finding, has_timeline: bool) -> Doc
         let place = timeline_fragment(finding.shows_at(), finding.client.as_deref());
         article += paragraph(RichText::from("Show it in the diagram").linked_to(&place));
     }
-    article +=
-        chain(causes.view, &finding.chain).folded(count(finding.chain.len() as u64, "redirect"));
     (article + command(&finding.replay).not_in_terminal()).classed("finding")
 }

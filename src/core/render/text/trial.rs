@@ -22,7 +22,12 @@ const SCREEN_COLUMNS: usize = 80;
 pub const SCREEN_LINES: usize = 24;
 
 /// Counts the rows and the results other than "ok", as in "8 drills: 1 failed, 2 caused harm".
-pub fn headline(results: impl Iterator<Item = TrialResult>, noun: &str) -> String {
+/// `verdict` is that of the whole command, which a baseline lets pass with failed rows.
+pub fn headline(
+    results: impl Iterator<Item = TrialResult>,
+    noun: &str,
+    verdict: Verdict,
+) -> String {
     let mut results = results.sorted().rev().collect_vec();
     let total = count(results.len() as u64, noun);
     if results.is_empty() {
@@ -39,6 +44,7 @@ pub fn headline(results: impl Iterator<Item = TrialResult>, noun: &str) -> Strin
         .dedup_with_count()
         .map(|(number, result)| {
             let predicate = match result {
+                TrialResult::Failed if verdict == Verdict::Clean => "known from the baseline",
                 TrialResult::Failed => "failed",
                 TrialResult::Harm => "caused harm",
                 TrialResult::Ok

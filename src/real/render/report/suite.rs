@@ -26,9 +26,7 @@ pub fn body(view: ReportView, report: &TestReport) -> Document {
     }
 
     let notes = suite::legend(report, ExplanationDetail::Full).chain(suite::notes(report));
-    body + suite::contract(report)
-        + recipe::sections(report.recipes())
-        + list(notes).below(heading("Notes"))
+    body + suite::contract(report) + suite::recipes(report) + list(notes).below(heading("Notes"))
 }
 
 fn details(result: &FailoverResult, row: &TrialRow) -> Document {

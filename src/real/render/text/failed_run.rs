@@ -8,7 +8,7 @@ use rebound_cli::render::text::format::short_span;
 use rebound_cli::render::text::row::{RowCause, RowExplanation, RowFact, RowReason, RowReasonKind};
 use rebound_cli::render::text::summary::outages;
 use rebound_real_jobs::program_test::{FailoverResult, TestDiagnosis, TestFinding};
-use rebound_sim::results::Verdict;
+use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_sim::scenario::shell_word;
 use rebound_trial::judge::{ReasonKind, TrialResult};
@@ -65,7 +65,9 @@ impl<'a> FailedRun<'a> {
         let is_first_of_check = |finding: &&TestFinding| {
             let first = self.row.findings().find(|other| {
                 let is_other_request = drops_reply && other.request_kind != finding.request_kind;
-                other.check == finding.check && !is_other_request
+                let is_other_bounce =
+                    finding.check == CheckId::Bounce.name() && other.cause != finding.cause;
+                other.check == finding.check && !is_other_request && !is_other_bounce
             });
             first.is_some_and(|first| first.file == finding.file)
         };
@@ -101,24 +103,13 @@ impl<'a> FailedRun<'a> {
         outages::is_notable(outage).then_some(outage)
     }
 
-    /// Returns one remedy: the steps that cure the first finding that has any. Another finding of
-    /// the run often follows from that one, and otherwise the next test reports it.
-    fn remedies(&self, detail: ExplanationDetail) -> Vec<String> {
-        // A row that passes gets no advice.
+    /// Returns the instructions for the setup of the test. A row that passes gets none.
+    fn remedies(&self) -> Vec<String> {
         if self.row.result() <= TrialResult::Accepted {
             return Vec::new();
         }
-
-        let mut remedies = self
-            .findings
-            .iter()
-            .filter(|finding| !finding.remedies.is_empty())
-            .map(|finding| finding.remedies.join(" "))
-            .collect_vec();
-        if detail != ExplanationDetail::Verbose {
-            remedies.truncate(1);
-        }
-        remedies
+        let remedies = self.findings.iter().flat_map(|finding| &finding.remedies);
+        remedies.unique().cloned().collect()
     }
 
     pub fn explain(&self, detail: ExplanationDetail) -> RowExplanation {
@@ -132,8 +123,6 @@ impl<'a> FailedRun<'a> {
         } else {
             self.reasons()
         };
-
-        let remedies = self.remedies(detail);
 
         let is_open = self.row.verdict != Verdict::Clean;
         // A baseline lets a failure pass, but only this option settles a doubt.
@@ -172,7 +161,7 @@ impl<'a> FailedRun<'a> {
             cause: self.shared_cause(outage),
             reasons,
             evidence,
-            remedies,
+            remedies: self.remedies(),
             accept,
             replay: self
                 .findings

@@ -97,7 +97,7 @@ pub(super) fn describe_wait_for_fault(outage: &ExplainedOutage) -> String {
     let text = format!("{subject} were not served while the fault lasted");
     match main_phase(outage) {
         Some(phase) if phase.owner == Some(Owner::Client) => {
-            format!("{text}, although the servers had recovered: {}.", phase.why)
+            format!("{text}, although a primary was available: {}.", phase.why)
         }
         Some(phase) => format!("{text}, mainly because {}.", phase.why),
         None => format!("{text}."),

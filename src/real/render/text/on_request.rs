@@ -27,7 +27,7 @@ pub fn headline(report: &OnRequestReport) -> String {
     let results = report.failovers.iter().map(|failover| failover.result);
     let result = match report.remarks.iter().map(|remark| remark.result).max() {
         Some(of_run) if Some(of_run) > results.clone().max() => format!(": {}", of_run.word()),
-        Some(_) | None => format!(", {}", trial::headline(results, "failover")),
+        Some(_) | None => format!(", {}", trial::headline(results, "failover", report.verdict)),
     };
     let command = &report.program.command;
     suite::subject(
@@ -155,7 +155,7 @@ pub fn body(view: ReportView, report: &OnRequestReport) -> Document {
     body += report::trial::table(view, &table, |_| Document::default());
     for excerpt in &report.recipes {
         if excerpt.helps || view.is_verbose {
-            body += recipe::sections([excerpt]);
+            body += recipe::for_program(excerpt);
         } else {
             body += wide_paragraphs(excerpt.older_version.as_deref().map(escape));
         }

@@ -24,7 +24,7 @@ use rebound_cli::render::document::{Document, RichText, Table, command, gap, wid
 use rebound_cli::render::text::format::{count, grouped};
 use rebound_cli::render::text::row::{RowCount, RowExplanation, RowReason, RowSeverity, TrialRow};
 use rebound_cli::render::text::trial::TrialTable;
-use rebound_cli::render::text::{baseline, programs, trial};
+use rebound_cli::render::text::{baseline, programs, recipe, trial};
 
 /// Returns a table whose rows come from [`row`].
 pub(super) fn table_of(rows: impl Iterator<Item = TrialRow>) -> TrialTable {
@@ -249,7 +249,8 @@ fn harm_changes_of(
 
 /// Counts the results that are not "ok".
 pub fn headline(report: &TestReport) -> String {
-    let mut headline = trial::headline(report.results().map(|(_, row)| row.result()), "failover");
+    let results = report.results().map(|(_, row)| row.result());
+    let mut headline = trial::headline(results, "failover", report.verdict);
     if let regressed @ 1.. = report
         .results()
         .filter(|(_, row)| row.has_regressed())
@@ -463,30 +464,29 @@ fn failed_requests(
     Some(format!("{name} failed at: {}.", parts.join("; ")))
 }
 
-/// Returns the cause of the bounces in the row that has the most, whoever owns them.
+/// Returns the cause of the bounces in the row that has the most, among those that fail no row. A
+/// failure has its own explanation, and a test that passes needs none.
 pub fn bounce_cause(report: &TestReport) -> Option<String> {
-    let (name, finding) = worst_bounce(report)?;
-    Some(escape(&format!("Bounce in {name}: {}", finding.why)))
-}
+    if report.verdict == Verdict::Clean {
+        return None;
+    }
 
-/// Returns the name of the row with the most bounces, and its finding.
-pub(super) fn worst_bounce(report: &TestReport) -> Option<(String, &TestFinding)> {
     let bounces = report.results().filter_map(|(program, row)| {
         let finding = row.findings().find(|finding| is_bounce(finding))?;
-        Some((program, row, finding))
+        let is_failure = row.failures.iter().any(is_bounce);
+        (!is_failure).then_some((program, row, finding))
     });
     let count = |row: &FailoverResult| row.worst.as_ref().map(|worst| worst.bounces);
     let (program, row, finding) = bounces.min_by_key(|(_, row, _)| Reverse(count(row)))?;
-    Some((row_name(report, program, row), finding))
+
+    let name = row_name(report, program, row);
+    Some(escape(&format!("Bounce in {name}: {}", finding.why)))
 }
 
-/// Returns whether each row that does not pass fails for a bounce, which is then the worst cause.
-pub fn fails_only_for_bounces(report: &TestReport) -> bool {
-    let mut open = report
-        .results()
-        .filter(|(_, row)| row.verdict != Verdict::Clean);
-    report.verdict == Verdict::Flagged
-        && open.all(|(_, row)| row.failures.first().is_some_and(is_bounce))
+/// Returns each recipe that cures a failure, and what is known about the others.
+pub fn recipes(report: &TestReport) -> Document {
+    let excerpts = report.recipes().into_iter();
+    excerpts.map(recipe::for_program).collect()
 }
 
 fn is_bounce(finding: &TestFinding) -> bool {

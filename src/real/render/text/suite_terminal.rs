@@ -1,4 +1,4 @@
-//! The report of `rebound test` in a terminal. Without `--verbose`, it is about one screen long.
+//! The report of `rebound test` in a terminal. Without `--verbose`, it has each cause once.
 
 use std::cmp::Reverse;
 use std::path::PathBuf;
@@ -9,7 +9,7 @@ use rebound_cli::render::document::{Document, gap, line, lines, title, wide_para
 use rebound_cli::render::text::row::SharedExplanation;
 use rebound_cli::render::text::summary::{OneScreenReport, PartRank};
 use rebound_cli::render::text::trial::TrialTable;
-use rebound_cli::render::text::{exchange, executions, recipe, trial, width};
+use rebound_cli::render::text::{executions, recipe, trial, width};
 use rebound_real_jobs::program_test::TestReport;
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::{escape, shell_path};
@@ -17,7 +17,7 @@ use rebound_sim::scenario::{escape, shell_path};
 use super::suite::{self, ExplanationDetail};
 use super::suite_coverage;
 
-/// The most lines of a test that does not pass, without `--verbose`.
+/// The lines up to which a test that does not pass gets optional parts, apart from its further causes.
 const MAX_LINES: usize = 50;
 
 /// The verdict comes first, and again after a blank line at the end.
@@ -35,36 +35,21 @@ pub struct NextSteps {
 /// `next` steps.
 pub fn document(view: ReportView, report: &TestReport, next: &NextSteps) -> Document {
     let verdict = title(suite::verdict_line(report));
+    let body = body(view, report, next);
     if view.is_quiet {
-        return verdict + body(view, report, next, usize::MAX).whole();
-    }
-    if view.is_verbose || report.verdict == Verdict::Clean {
-        return trial::between_verdicts(
-            view,
-            verdict,
-            body(view, report, next, usize::MAX).whole(),
-        );
+        return verdict + body.whole();
     }
 
-    // The table loses rows only if the report is too long without any optional part.
-    let room = MAX_LINES - VERDICT_LINES;
-    let fit = |rows| body(view, report, next, rows).fit(room, width::table());
-    let mut rows = report.results().count();
-    let mut text = fit(rows);
-    while text.text(view).lines().count() > room && rows > 1 {
-        rows -= 1;
-        text = fit(rows);
-    }
+    let text = if view.is_verbose || report.verdict == Verdict::Clean {
+        body.whole()
+    } else {
+        body.fit(MAX_LINES - VERDICT_LINES, width::table())
+    };
     trial::between_verdicts(view, verdict, text)
 }
 
-/// Returns all that follows the verdict. The table has the worst `max_rows` rows.
-fn body(
-    view: ReportView,
-    report: &TestReport,
-    next: &NextSteps,
-    max_rows: usize,
-) -> OneScreenReport {
+/// Returns all that follows the verdict.
+fn body(view: ReportView, report: &TestReport, next: &NextSteps) -> OneScreenReport {
     let detail = if view.is_verbose {
         ExplanationDetail::Verbose
     } else {
@@ -83,14 +68,9 @@ fn body(
     for change in suite::harm_changes(report) {
         layout.required(wide_paragraph(change));
     }
-    if view.is_quiet || !suite::fails_only_for_bounces(report) {
-        add_bounce(&mut layout, view, report);
-    }
+    layout.required(suite::bounce_cause(report).map(wide_paragraph));
     layout.required(gap());
-    layout.first_fitting(
-        PartRank::Evidence,
-        table_forms(view, report, detail, max_rows),
-    );
+    layout.first_fitting(PartRank::Evidence, table_forms(view, report, detail));
     for text in suite::legend(report, detail) {
         layout.optional(PartRank::Remark, wide_paragraph(text).indented(2));
     }
@@ -120,37 +100,10 @@ fn body(
     layout
 }
 
-/// Adds the cause of the worst bounce, whoever owns it.
-fn add_bounce(layout: &mut OneScreenReport, view: ReportView, report: &TestReport) {
-    if let Some(cause) = suite::bounce_cause(report) {
-        layout.required(wide_paragraph(cause));
-    }
-    // The traffic of a test that does not pass is that of its worst cause.
-    if !view.is_quiet
-        && report.verdict == Verdict::Clean
-        && let Some((_, finding)) = suite::worst_bounce(report)
-        && let Some(found) = finding
-            .diagnosis
-            .as_ref()
-            .and_then(|all| all.exchange.as_ref())
-    {
-        layout.optional(PartRank::Chart, exchange::quotation(found));
-    }
-}
-
 /// Returns the table with the new messages of every row, and then with those of the worst row only.
-fn table_forms(
-    view: ReportView,
-    report: &TestReport,
-    detail: ExplanationDetail,
-    max_rows: usize,
-) -> Vec<Document> {
+fn table_forms(view: ReportView, report: &TestReport, detail: ExplanationDetail) -> Vec<Document> {
     let mut tables = program_tables(report, detail);
-    let others = match &mut tables[..] {
-        [only] => keep_worst_rows(only, max_rows),
-        _ => Document::default(),
-    };
-    let full = results(view, report, &tables) + others.clone();
+    let full = results(view, report, &tables);
 
     for table in &mut tables {
         let rows = table.rows.iter_mut();
@@ -158,34 +111,7 @@ fn table_forms(
             row.new_output.clear();
         }
     }
-    vec![full, results(view, report, &tables) + others]
-}
-
-/// Removes all other rows from a table, and returns lines that name them by their results.
-fn keep_worst_rows(table: &mut TrialTable, max_rows: usize) -> Document {
-    let worst_first = table.rows.iter().sorted_by_key(|row| Reverse(row.severity));
-    let lesser = worst_first
-        .skip(max_rows)
-        .map(|row| row.name.clone())
-        .collect_vec();
-    let removed = table
-        .rows
-        .extract_if(.., |row| lesser.contains(&row.name))
-        .collect_vec();
-
-    let mut text = Document::default();
-    for (tone, label) in [
-        (Verdict::Flagged, "FAILED"),
-        (Verdict::Inconclusive, "harm or no result"),
-        (Verdict::Clean, "ok"),
-    ] {
-        let alike = removed.iter().filter(|row| row.tone == Some(tone));
-        let names = alike.map(|row| &row.name).join(", ");
-        if !names.is_empty() {
-            text += wide_paragraph(format!("Also {label}: {names}"));
-        }
-    }
-    text
+    vec![full, results(view, report, &tables)]
 }
 
 fn program_tables(report: &TestReport, detail: ExplanationDetail) -> Vec<TrialTable> {
@@ -211,7 +137,7 @@ fn results(view: ReportView, report: &TestReport, tables: &[TrialTable]) -> Docu
     text
 }
 
-/// Adds the worst cause of each program, the recipes, the warnings and the coverage.
+/// Adds the causes of each program, the recipes, the warnings and the coverage.
 fn add_causes(layout: &mut OneScreenReport, report: &TestReport, tables: &[TrialTable]) {
     for table in tables {
         SharedExplanation::add_briefly(&table.rows, layout);
@@ -250,5 +176,5 @@ fn evidence(view: ReportView, report: &TestReport, tables: &[TrialTable]) -> Doc
         }
     }
 
-    text + recipe::sections(report.recipes())
+    text + suite::recipes(report)
 }

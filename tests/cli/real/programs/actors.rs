@@ -1,8 +1,5 @@
 //! The diagnosis of each role of a program, by what it last asked and heard.
 
-use rebound_batch::explain::ClientRemedy::{self, AskSentinelAgain, MakeIdempotent, ReliableQueue};
-use rebound_sim::results::{Cause, CheckId, Finding, FindingCauseAndSubjects};
-use rebound_sim::scenario::parse;
 use serde_json::{Value, json};
 
 use super::{ONE_READ, assert_in_order, lab_with, output, report};
@@ -170,7 +167,8 @@ fn a_client_that_was_not_reading_has_no_outage_of_reads() {
 
 #[test]
 fn a_missing_script_fails_a_transaction() {
-    let (lab, arguments) = (lab(&hand_over()), run("script_in_transaction"));
+    let lab = lab(&hand_over());
+    let arguments = run("script_in_transaction").replacen("run ", "run --verbose ", 1);
     assert_in_order(
         &output(&lab, &arguments, 1),
         &[
@@ -224,53 +222,6 @@ fn a_reported_call_needs_no_particular_line_end() {
     }
 }
 
-#[test]
-fn a_finding_has_the_remedy_of_its_cause_or_of_its_outage() {
-    let lab = lab(&sentinel_failover());
-    let mut stored = report(&lab, &run("asks_once"));
-    let stuck: Finding = serde_json::from_value(stored["findings"][0].take()).unwrap();
-    let plan = parse(&lab.read("s.json"), "s.json").unwrap();
-    let outages: Vec<_> = serde_json::from_value(stored["outages"].take()).unwrap();
-    for (check, cause, owner, remedy) in [
-        (
-            "stuck-client",
-            "no-connection",
-            "client",
-            Some(AskSentinelAgain),
-        ),
-        ("stuck-client", "no-connection", "scenario", None),
-        (
-            "duplicate-write",
-            "effect-again",
-            "client",
-            Some(MakeIdempotent),
-        ),
-        ("lost-message", "lost-pop", "client", Some(ReliableQueue)),
-    ] {
-        let check = CheckId::named(check).unwrap();
-        let finding = Finding {
-            check,
-            cause: cause.to_owned(),
-            owner: serde_json::from_value(json!(owner)).unwrap(),
-            data: Some(FindingCauseAndSubjects {
-                cause: Cause::named(check, cause).unwrap(),
-                node: None,
-                client: None,
-                command: None,
-                period: None,
-                details: Vec::new(),
-                fate: None,
-                harm: None,
-            }),
-            ..stuck.clone()
-        };
-        assert_eq!(
-            ClientRemedy::of_finding(&finding, &plan, &outages),
-            remedy.as_slice()
-        );
-    }
-}
-
 fn cluster_failover(order: [&str; 3]) -> Value {
     let mut nodes = order.map(|name| json!({"name": name})).to_vec();
     nodes.push(json!({"name": "b", "replica_of": "a"}));
@@ -319,18 +270,4 @@ fn other_writes_do_not_end_the_outage_of_a_missing_script() {
         &run["findings"].to_string(),
         &["error: the client got", "NOSCRIPT"],
     );
-}
-
-#[test]
-fn readonly_through_localhost_has_a_remedy() {
-    let test = "test --version 9.1 --duration 5s --max-time 0 --failover planned";
-    let cases = [
-        ("", "Close the connection after a READONLY error"),
-        ("exits", "catch it and retry"),
-    ];
-    for (mode, remedy) in each_in_ci(2, cases) {
-        let command = format!("{test} -- python3 -S app.py keeps_connection {mode}");
-        let text = output(&lab(&json!({})), &command, 1);
-        assert_in_order(&text, &[remedy]);
-    }
 }

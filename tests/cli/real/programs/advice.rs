@@ -20,13 +20,6 @@ fn advice(settings: &str, exit_code: i32) -> String {
     )
 }
 
-/// Returns the verbose report, which has a recipe even if the scorecard does not show that it helps.
-#[track_caller]
-fn details(settings: &str) -> String {
-    let command = format!("{TEST} --verbose -- python3 -S patient.py {settings}");
-    output(&lab(), &command, 1)
-}
-
 #[test]
 fn a_recipe_that_is_not_known_to_help_gives_way_to_a_statement() {
     let command = "test --version 9.1 --max-time 0 --failover frozen-primary \
@@ -65,23 +58,26 @@ fn a_failure_gets_each_option_once_with_its_price_and_the_timeout_cures_it() {
 }
 
 #[test]
-fn a_call_without_a_limit_gets_keepalive_instead_of_a_timeout() {
-    assert_in_order(
-        &details("library=redis-py block=0"),
-        &[
-            "without a limit",
-            "no comparable run for silent-host",
-            "\"socket_timeout\": None",
-            "TCP_KEEPIDLE",
-        ],
-    );
-}
+fn a_recipe_without_a_comparable_run_is_only_stored() {
+    let lab = lab();
+    let program = "python3 -S patient.py library=redis-py block=0";
+    let command = format!("{TEST} --verbose --summary s.md --junit j.xml -- {program}");
+    for text in [
+        output(&lab, &command, 1),
+        lab.read("s.md"),
+        lab.read("j.xml"),
+    ] {
+        assert!(text.contains("stuck-client"), "{text}");
+        assert!(!text.contains("socket_timeout"), "{text}");
+    }
 
-#[test]
-#[ignore = "large: waits out a timeout of 405 s"]
-fn a_long_blocking_call_is_told_to_block_for_less() {
-    let text = details("library=redis-py block=400 read=405 connect=5");
-    assert_in_order(&text, &["405 s. Shorten that call", "TCP_KEEPIDLE"]);
+    let result = report(&lab, &format!("{TEST} -- {program}"));
+    let recipe = &result["programs"][0]["recipes"][0];
+    assert!(recipe["helps"].is_null(), "{recipe}");
+    assert_in_order(
+        recipe["text"].as_str().unwrap(),
+        &["\"socket_timeout\": None", "TCP_KEEPIDLE"],
+    );
 }
 
 #[test]
@@ -90,12 +86,11 @@ fn the_settings_that_the_traffic_shows_are_marked() {
     assert_in_order(&text, &["[timeout]", "[dead-connection, seems to be set]"]);
 
     let program = "python3 -S patient.py library=redis-py read=5";
-    let text = output(
-        &lab(),
-        &format!("{TEST} --max-outage 3s --verbose -- {program}"),
-        1,
-    );
-    assert_in_order(&text, &["[timeout, seems to be set]", "[connect]"]);
+    let result = report(&lab(), &format!("{TEST} --max-outage 3s -- {program}"));
+    let options = &result["programs"][0]["recipes"][0]["options"];
+    assert_eq!(options[0]["purpose"], "timeout");
+    assert_eq!(options[0]["seems_set"], true);
+    assert_eq!(options[1]["seems_set"], false);
 }
 
 #[test]
@@ -135,43 +130,23 @@ fn a_failure_that_the_recipe_keeps_is_a_fault_of_the_library() {
 }
 
 #[test]
-fn a_repeated_write_gets_a_change_of_code_and_the_recipe() {
+fn a_repeated_write_gets_the_recipe() {
     let command = "test --version 9.1 --max-time 0 --failover closed-connection \
                    -- python3 -S patient.py library=redis-py resend=eof";
     assert_in_order(
         &output(&lab(), command, 1),
-        &[
-            "Make the write idempotent",
-            "the recipe fixes closed-connection",
-            "[resend]",
-        ],
-    );
-}
-
-/// A lock on go-redis once got "Limit the wait for a Sentinel", and not the option that cures it.
-#[test]
-fn an_option_is_printed_whatever_the_diagnosis_says() {
-    let lab = lab();
-    lab.write("router.py", include_str!("router.py"));
-    let command = "test --version 9.1 --max-time 0 --duration 5s --mode sentinel --verbose \
-                   --failover frozen-sentinel -- python3 -S router.py sentinel=none library=go-redis";
-    assert_in_order(
-        &output(&lab, command, 1),
-        &["Options for go-redis", "options.DialerRetries = 1"],
+        &["the recipe fixes closed-connection", "[resend]"],
     );
 }
 
 #[test]
 fn a_library_without_a_recipe_gets_no_guess() {
     let text = advice("library=fred", 1);
-    assert_in_order(
-        &text,
-        &[
-            "waited for the unresponsive",
-            "remedy Rebound has no recipe",
-        ],
+    assert_in_order(&text, &["waited for the unresponsive"]);
+    assert!(
+        !text.contains("Options for") && !text.contains("remedy"),
+        "{text}"
     );
-    assert!(!text.contains("Options for"), "{text}");
 }
 
 #[test]

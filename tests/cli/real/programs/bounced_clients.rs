@@ -29,7 +29,7 @@ fn a_program_agrees_with_its_events() {
 }
 
 #[test]
-fn a_program_in_the_loop_of_a_hand_over_gets_the_release_with_the_fix_as_not_run() {
+fn a_program_in_the_loop_of_a_hand_over_gets_no_fix_that_was_not_run() {
     let stall = json!({"clog": {"from": "a", "to": "b", "lasts": "400ms"}});
     let lab = lab_with(json!([
         {"at": "100ms", "do": {"command": {"node": "a", "run": ["FAILOVER TIMEOUT 5000"]}}},
@@ -43,19 +43,10 @@ fn a_program_in_the_loop_of_a_hand_over_gets_the_release_with_the_fix_as_not_run
         .shell(&format!("rebound run {options} -- bash app.sh"))
         .stdout;
     assert!(
-        run.contains("fix  Upgrade to the latest 8.0 patch")
-            && run.contains("Not run, so it may not help."),
+        run.contains("operator to a: FAILOVER TIMEOUT 5000"),
         "{run}"
     );
-    let command = run
-        .lines()
-        .find(|line| line.contains("rebound sweep"))
-        .unwrap();
-    assert_eq!(
-        lab.shell(&command.replace("0..20", "0..2")).code,
-        0,
-        "{command}"
-    );
+    assert!(!run.contains("Upgrade to"), "{run}");
 
     let limits = "--max-time 0 --max-outage 100ms";
     let line = format!("rebound test {options} --failover drill {limits} -- bash app.sh");

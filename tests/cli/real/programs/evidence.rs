@@ -28,7 +28,7 @@ fn explanation(options: &str, program: &str) -> String {
 }
 
 /// The sentences that state a cause, name an owner or name a setting.
-const INFERENCES: [&str; 42] = [
+const INFERENCES: [&str; 31] = [
     "kept writing to",
     "kept reading from",
     "kept connecting to",
@@ -57,20 +57,9 @@ const INFERENCES: [&str; 42] = [
     "far more than its work needs",
     "The consumer never resumed",
     "but no node had executed it",
-    "Close the connection after a READONLY error",
-    "Make the write idempotent",
     "Give the client the password",
-    "Wait before each further attempt",
-    "The program exited before it was served again",
     "Make each request unique",
-    "Keep a popped job",
-    "Confirm each write",
-    "has no replica to spare",
-    "Upgrade the servers",
-    "the server's answer was wrong",
     "Correct the program's TLS settings",
-    "When a redirect names the address",
-    "Load the script again",
 ];
 
 #[track_caller]
@@ -90,19 +79,12 @@ fn a_mistake_gets_only_the_sentences_of_its_own_facts() {
         (
             "--failover planned --seed 12",
             "dns ignores-readonly push plain",
-            &[
-                "kept writing to",
-                "it kept its connection",
-                "Close the connection after a READONLY error",
-            ][..],
+            &["kept writing to", "it kept its connection"][..],
         ),
         (
             "--failover lost-reply",
             "dns resends push plain",
-            &[
-                "again after a failure or a delay",
-                "Make the write idempotent",
-            ],
+            &["again after a failure or a delay"],
         ),
     ] {
         let text = explanation(options, &format!("client.py {program} 0.5 0 1 3"));

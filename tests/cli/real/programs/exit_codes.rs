@@ -30,7 +30,7 @@ fn record(lab: &Lab, options: &str) -> Value {
 }
 
 #[test]
-fn a_bounce_after_a_late_asking_fails_its_program_and_is_explained_even_if_accepted() {
+fn a_bounce_after_a_late_asking_fails_its_program_and_is_not_explained_once_accepted() {
     let options = "--mode cluster --failover slot-migration";
     test(&lab("role=reader asking=before"), options, 0);
 
@@ -40,17 +40,15 @@ fn a_bounce_after_a_late_asking_fails_its_program_and_is_explained_even_if_accep
     assert_eq!(text.matches("ASKING after MULTI").count(), 1, "{text}");
 
     let accepted = test(&lab, &format!("{options} --accept slot-migration"), 0);
-    assert_in_order(
-        &accepted,
-        &["Bounce in slot-migration", "ASKING after MULTI"],
-    );
+    assert_in_order(&accepted, &["accepted: bounce"]);
+    assert!(!accepted.contains("ASKING after MULTI"), "{accepted}");
 }
 
 #[test]
 fn a_dropped_job_fails_unless_it_is_accepted() {
     let lab = lab("role=popper drops=1");
     let text = test(&lab, "--failover crash", 1);
-    assert_in_order(&text, &["FAILED: dropped-job", "Keep a popped job"]);
+    assert_in_order(&text, &["FAILED: dropped-job"]);
     assert!(!text.contains("Not judged: a job"), "{text}");
 
     // The crash before the reply to a pop loses a job too.

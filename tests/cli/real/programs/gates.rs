@@ -152,7 +152,7 @@ fn a_longer_outage_is_a_regression_since_any_model_and_release() {
 }
 
 #[test]
-fn the_commands_of_a_baseline_are_offered_only_without_a_remedy_and_work() {
+fn the_commands_of_a_baseline_are_offered_unless_the_program_damages_data_and_work() {
     let lab = lab("KEYS = ['audit']");
     let test =
         format!("{TEST} --failover crash --max-time 0 --max-outage 1s --env TOKEN=hunter2 {APP}");
@@ -172,7 +172,7 @@ fn the_commands_of_a_baseline_are_offered_only_without_a_remedy_and_work() {
         1,
     );
     assert!(
-        text.contains("remedy") && !text.contains("--since"),
+        text.contains("duplicate-write") && !text.contains("--since"),
         "{text}"
     );
 }

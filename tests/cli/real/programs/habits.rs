@@ -139,7 +139,6 @@ fn a_test_that_ends_at_its_first_error_gets_that_errors_diagnosis() {
         assert_in_order(&remarks, &["answered READONLY", "kept its connection"]);
         assert!(!remarks.contains("paused writes"), "{remarks}");
         assert_eq!(row["outage"]["ended"], false);
-        assert_in_order(&row["remedies"].to_string(), &["catch it and retry"]);
     }
 
     let result = on_request("", "first_error crash 5");

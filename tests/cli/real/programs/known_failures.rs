@@ -89,7 +89,7 @@ fn a_failure_has_its_phases_a_tested_setting_and_can_be_accepted() {
         0,
         &["1 accepted"],
     );
-    assert_test(&lab, "--accept crash:stuck", 2, &["stuck-client"]);
+    assert_test(&lab, "--accept crash:stuck-clint", 2, &["stuck-client"]);
     restyle(&lab, "");
     assert_test(&lab, accepted, 0, &["no longer occurs"]);
 }
@@ -148,7 +148,6 @@ fn a_known_exit_hides_neither_another_error_nor_its_outage() {
         3,
         &["the limit may be exceeded"],
     );
-    assert_in_order(&FRAGILE_CRASH, &["catch it and retry"]);
     lab.write("old.json", &FRAGILE_CRASH);
     lab.write("handler.py", "raise SystemExit('money is missing')");
     assert_test(

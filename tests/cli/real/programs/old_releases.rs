@@ -22,7 +22,6 @@ pub fn check_leftover_pause(servers: &str) {
         &text,
         &[
             "paused writes for a manual failover that had already ended",
-            "Upgrade the servers to the latest patch of Redis 6.2",
             "Skipped moved-name, because it needs cluster-announce-hostname",
         ],
     );

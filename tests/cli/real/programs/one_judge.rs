@@ -156,7 +156,6 @@ fn a_loss_of_old_data_is_named_on_request() {
 
         assert_eq!(row["figures"]["lost_writes"], seconds * 10 + 1);
         assert_eq!(row["figures"]["loses_old_data"] == true, is_old);
-        assert!(!row.to_string().contains("with WAIT"), "{row}");
     }
 }
 

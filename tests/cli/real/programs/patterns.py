@@ -6,33 +6,30 @@ import socket
 import sys
 import time
 
-# The number of connections, and the requests. The connections take turns.
 PATTERNS = {
-    "plain": (1, ["RPUSH list {}"]),
-    "pops": (1, ["LPOP jobs"]),
-    "watches": (1, ["WATCH balance", "MULTI", "SET balance {}", "EXEC"]),
-    "claims": (1, ["SET claim:{} me NX", "DEL claim:{}"]),
-    "locks": (1, ["SET lock {} NX", "DEL lock"]),
-    "pool": (2, ["SET result:{} 1"]),
-    "counts": (1, ["INCR views"]),
-    "configures": (1, ["CONFIG SET hz 10", "SET key {}"]),
-    "listens": (1, ["SUBSCRIBE __keyevent@0__:expired"]),
-    "scripts": (1, ["EVAL \"return redis.call('set',KEYS[1],ARGV[1])\" 1 key {}"]),
+    "plain": ["RPUSH list {}"],
+    "pops": ["LPOP jobs"],
+    "watches": ["WATCH balance", "MULTI", "SET balance {}", "EXEC"],
+    "claims": ["SET claim:{} me NX", "DEL claim:{}"],
+    "locks": ["SET lock {} NX", "DEL lock"],
+    "counts": ["INCR views"],
+    "configures": ["CONFIG SET hz 10", "SET key {}"],
+    "listens": ["SUBSCRIBE __keyevent@0__:expired"],
+    "scripts": ["EVAL \"return redis.call('set',KEYS[1],ARGV[1])\" 1 key {}"],
 }
 
-size, requests = PATTERNS[sys.argv[1]]
+requests = PATTERNS[sys.argv[1]]
 address = os.environ["REBOUND_HOST"], int(os.environ["REBOUND_PORT"])
 end = time.time() + float(sys.argv[2] if sys.argv[2:] else os.environ["REBOUND_SECONDS"])
-links = {}
+link = None
 for number in itertools.takewhile(lambda _: time.time() < end, itertools.count()):
-    turn = number % size
     try:
-        if turn not in links:
-            links[turn] = socket.create_connection(address, 1)
+        if link is None:
+            link = socket.create_connection(address, 1)
         for request in requests:
-            links[turn].sendall(f"{request.format(number)}\r\n".encode())
-            if not links[turn].recv(999):
+            link.sendall(f"{request.format(number)}\r\n".encode())
+            if not link.recv(999):
                 raise ConnectionResetError
     except OSError:
-        links.pop(turn, None)
+        link = None
     time.sleep(0.3)

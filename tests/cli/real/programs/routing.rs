@@ -255,7 +255,7 @@ fn a_test_can_request_them_where_the_deployment_allows_it() {
 }
 
 #[test]
-fn a_pair_that_needs_its_only_replica_is_told_so() {
+fn a_pair_that_needs_its_only_replica_has_its_refusals_quoted() {
     let lab = lab();
     let options = format!("{MODEL} --mode sentinel --set min-replicas-to-write=1 --failover");
 
@@ -264,7 +264,7 @@ fn a_pair_that_needs_its_only_replica_is_told_so() {
         &format!("{options} crash --max-outage 5s"),
         "pause=0.9",
         1,
-        &["no replica to spare"],
+        &["-NOREPLICAS"],
     );
 }
 

@@ -67,7 +67,6 @@ fn only_the_blind_spots_of_a_programs_own_requests_are_named() {
         ("watches", json!(["recomputed-transaction"])),
         ("claims", json!(["claimed-job"])),
         ("locks", json!([])),
-        ("pool", json!(["dead-worker"])),
         ("counts", json!(["identical-requests"])),
         ("configures", json!(["changed-setting"])),
         ("listens", json!(["keyspace-notification"])),

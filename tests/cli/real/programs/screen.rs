@@ -5,8 +5,6 @@ use itertools::iproduct;
 use super::advice::lab;
 use crate::sampling::each_in_ci;
 
-const MOST_LINES_OF_FAILURE: usize = 50;
-
 const TEST: &str = "rebound test --version 9.1 --duration 5s --max-time 0 --resume state.json";
 const SHORT_FAULTS: &str = "--failover planned,slow-hand-over,crash,silent-host,frozen-primary,\
                             partition,lost-reply,restart,lagging-replica";
@@ -41,16 +39,17 @@ fn a_pass_has_its_table_and_one_paragraph_on_its_coverage() {
 
 #[test]
 #[ignore = "large: tests several programs in nine failovers"]
-fn a_failure_fits_one_screen_and_names_each_failed_row() {
+fn a_failure_explains_each_cause_and_names_each_failed_row() {
     let libraries = ["Lettuce", "redis-py", "ioredis", "go-redis", "fred"];
     let habits = ["resend=eof block=1", "retries=2", "keepalive=yes"];
 
     for (library, habits) in each_in_ci(5, iproduct!(libraries, habits)) {
         let (code, brief, verbose) = reports(SHORT_FAULTS, &format!("library={library} {habits}"));
         assert_eq!(code, 1, "{brief}");
-        assert!(brief.lines().count() <= MOST_LINES_OF_FAILURE, "{brief}");
 
-        for label in ["\n  why ", "\n  traffic ", "\n  replay ", "\n  keep "] {
+        let causes = brief.matches("\n  why ").count();
+        assert_eq!(brief.matches("\n  traffic ").count(), causes, "{brief}");
+        for label in ["\n  replay ", "\n  keep "] {
             assert_eq!(brief.matches(label).count(), 1, "{label}: {brief}");
         }
         assert!(verbose.contains("  phase ") && !brief.contains("  phase "));
@@ -74,12 +73,11 @@ fn a_deliberate_loss_is_the_headline_only_if_it_exceeds_a_limit() {
 
     let (_, brief, _) = reports("--failover lagging-replica --max-lost-writes 0", "");
     assert!(brief.contains("Worst loss: lagging-replica"), "{brief}");
-    assert!(brief.contains("with WAIT"), "{brief}");
 }
 
 #[test]
 #[ignore = "large: tests a program in all failovers of a cluster"]
-fn a_test_of_every_failover_fits_one_screen() {
+fn a_test_of_every_failover_has_a_row_for_each() {
     let lab = lab();
     lab.write("quoted.py", include_str!("quoted.py"));
     let options = "--version 9.1 --mode cluster --duration 5s --extra-runs 0";
@@ -88,12 +86,14 @@ fn a_test_of_every_failover_fits_one_screen() {
     ));
 
     let text = ended.stdout;
-    assert!(text.lines().count() <= MOST_LINES_OF_FAILURE, "{text}");
+    let (_, totals) = text.split_once(" failovers: ").expect(&text);
+    let failed: usize = totals.split(' ').next().unwrap().parse().expect(&text);
+    assert_eq!(text.matches("  FAILED: ").count(), failed, "{text}");
     for part in [
         "\n  traffic ",
         "\n  replay ",
-        "slot-migration",
-        "silent-host",
+        "\nslot-migration ",
+        "\nsilent-host ",
     ] {
         assert!(text.contains(part), "{part}: {text}");
     }

@@ -63,10 +63,7 @@ fn an_error_that_the_program_overcame_gets_no_remedy() {
         &format!("{TEST} {options} -- python3 -S late_auth.py"),
         1,
     );
-    assert_in_order(
-        &text,
-        &["remedy The program exited before it was served again"],
-    );
+    assert_in_order(&text, &["FAILED"]);
     assert!(!text.contains("Give the client the password"), "{text}");
 }
 

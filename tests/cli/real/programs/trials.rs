@@ -85,7 +85,7 @@ fn a_client_that_waits_for_the_end_of_a_freeze_fails() {
         &[
             "until the fault ends",
             "FAILED: stuck-client",
-            "the servers had recovered",
+            "a primary was available",
         ],
     );
 }

@@ -49,9 +49,11 @@ pub struct RunExplanation {
 }
 
 impl RunExplanation {
-    /// Returns the results of the tests of the steps, for the worst finding of a cause.
+    /// Returns the results of the tests of the steps, for the worst finding of a cause, unless they
+    /// are obvious.
     pub fn required_steps_of(&self, finding: &Finding) -> Option<&RequiredSteps> {
-        let mut all = self.required_steps.iter();
+        let all = self.required_steps.iter();
+        let mut all = all.filter(|required| !required.is_only_subject);
         all.find(|required| required.check == finding.check && required.cause == finding.cause)
     }
 
@@ -95,6 +97,10 @@ pub struct RequiredSteps {
     /// Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub necessary: Vec<NecessaryStep>,
+    /// True if `steps` is a single step, to which the scenario's other steps only react. A report
+    /// then does not mention it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_only_subject: bool,
 }
 
 /// A timeline step without which a run lacks a finding.

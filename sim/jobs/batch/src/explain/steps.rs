@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rebound_engine::Time;
 use rebound_sim::results::{Finding, FindingIdentity, Recurrence, RunReport};
-use rebound_sim::scenario::ActionTarget;
+use rebound_sim::scenario::{Action, ActionTarget, Plan, StepTiming};
 use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_trial::paired::evidence_gaps;
 
@@ -273,8 +273,20 @@ pub(super) fn required_steps(
             cause: finding.cause.clone(),
             necessary: subsets.necessary(&identity, &steps)?,
             command: subsets.with_only(&steps).map(|run| run.command()),
+            is_only_subject: is_only_subject(&case.plan, &steps),
             steps,
         });
     }
     Ok(all)
+}
+
+/// Returns whether `steps` is one step, and each other step waits for an event or restarts a node.
+fn is_only_subject(plan: &Plan, steps: &[usize]) -> bool {
+    let [subject] = steps else {
+        return false;
+    };
+    plan.timeline.iter().enumerate().all(|(index, step)| {
+        let is_triggered = matches!(step.occasion, StepTiming::When { .. });
+        index == *subject || is_triggered || matches!(step.action, Action::Restart(_))
+    })
 }

@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 use itertools::Itertools;
 use rebound_sim::scenario::escape;
 
-use super::{RowExplanation, RowFact, RowFactForm, RowReason, TrialRow};
+use super::{RowExplanation, RowFact, RowReason, TrialRow};
 use crate::output::ReportView;
-use crate::render::document::{Document, RichText, heading, wide_paragraph, wide_paragraphs};
+use crate::render::document::{Document, RichText, heading};
 use crate::render::text::summary::{OneScreenReport, PartRank};
 
 /// The explanations of one cause, with the names of their rows. The first stands for all.
@@ -55,7 +55,7 @@ impl<'a> SharedExplanation<'a> {
         sections
     }
 
-    /// Explains the worst cause in a few lines, with its commands, and names the others.
+    /// Explains the worst cause with its commands, and each other one by its reason and its exchange.
     ///
     /// A cause that is new since a baseline takes precedence, because it decides the exit code.
     pub fn add_briefly(rows: &'a [TrialRow], layout: &mut OneScreenReport) {
@@ -74,24 +74,20 @@ impl<'a> SharedExplanation<'a> {
             facts.push(RowFact::command("keep", keep));
         }
         let full = section(&worst.heading(), &facts);
-        facts.retain(|fact| {
-            fact.form != RowFactForm::Prose || ["why", "remedy"].contains(&fact.label)
-        });
+        facts.retain(RowFact::is_essential);
         let brief = section(&worst.mention(), &facts);
         layout.shortenable(PartRank::MainDetail, full, brief);
 
-        if !others.is_empty() {
-            let list = wide_paragraphs(others.iter().map(Self::mention));
-            let names = others
-                .iter()
-                .flat_map(|group| group.names(|_| true))
-                .unique()
-                .join(", ");
-            let brief = wide_paragraph(format!("{}: see --verbose", escape(&names)));
-            let [list, brief] = [list, brief]
-                .map(|body| heading(RichText::bold("Other causes")) + body.indented(2));
-            layout.shortenable(PartRank::Figures, list, brief);
+        for other in others {
+            layout.beyond_screen(other.outline());
         }
+    }
+
+    /// Returns the heading, the first reason, the exchange and any instructions.
+    fn outline(&self) -> Document {
+        let mut facts = self.account();
+        facts.retain(RowFact::is_essential);
+        section(&self.mention(), &facts)
     }
 
     /// Returns the heading, and the further checks that its rows have failed.

@@ -189,6 +189,11 @@ impl RowFact {
         }
     }
 
+    /// Returns whether even the shortest account of a run has it.
+    fn is_essential(&self) -> bool {
+        self.form != RowFactForm::Prose || ["why", "remedy"].contains(&self.label)
+    }
+
     pub fn document(&self) -> Document {
         let value = match self.form {
             RowFactForm::Prose => wide_paragraph(&self.text),

@@ -4,15 +4,40 @@ use std::cmp::Reverse;
 
 use itertools::Itertools;
 use rebound_sim::results::{BouncedClient, CheckId, RunReport};
+use rebound_sim::scenario::escape;
 
 use crate::render::document::{Cell, Document, RichText, Table, gap, paragraph};
-use crate::render::text::format::{count, instant, timeline_fragment};
+use crate::render::text::format::{count, grouped, instant, timeline_fragment};
 
 /// Returns the nanoseconds from the first redirect of any bounced command to the last.
 pub fn period_ns(clients: &[BouncedClient]) -> Option<u64> {
     let since = clients.iter().map(|client| client.since_ns).min()?;
     let until = clients.iter().map(|client| client.until_ns).max()?;
     until.checked_sub(since)
+}
+
+/// The most bounced clients that a terminal names without `--verbose`.
+const MAX_NAMED: usize = 3;
+
+/// Names the clients with the longest chains in a terminal. A page has the whole table.
+pub fn first_names(report: &RunReport) -> Document {
+    let clients = report.bounced_clients.as_deref().unwrap_or_default();
+    if clients.is_empty() {
+        return Document::default();
+    }
+
+    let worst_first = clients
+        .iter()
+        .sorted_by_key(|client| Reverse(client.max_chain));
+    let mut names = worst_first
+        .take(MAX_NAMED)
+        .map(|client| escape(&client.client))
+        .join(", ");
+    if clients.len() > MAX_NAMED {
+        let more = grouped((clients.len() - MAX_NAMED) as u64);
+        names += &format!(" and {more} more (see --verbose)");
+    }
+    paragraph(format!("Bounced: {names}.")).only_in_terminal()
 }
 
 /// Returns the sentence that stands for a missing list, if the report counts bounced clients.

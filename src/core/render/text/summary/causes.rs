@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use rebound_batch::explain::RunExplanation;
+use rebound_batch::explain::{RunExplanation, WireExchange};
 use rebound_sim::results::{CheckId, Finding, Harm, Owner, RunHarm, RunReport};
 
 use super::layout::{OneScreenReport, PartRank};
@@ -57,7 +57,8 @@ impl RunCauses<'_> {
             let text = self.truncate(self.explain(bounce), BRIEF_LINES);
             if has_bounce {
                 let name = format!("--verbose explains another bounce ({}).", bounce.cause);
-                layout.shortenable(PartRank::Warning, text, paragraph(name));
+                let forms = vec![text.clone() + self.exchange(bounce), text, paragraph(name)];
+                layout.first_fitting(PartRank::Warning, forms);
             } else {
                 layout.required(text);
                 layout.optional(PartRank::MainDetail, self.exchange(bounce));
@@ -73,11 +74,14 @@ impl RunCauses<'_> {
         others
     }
 
-    /// Names each of the `others`, and explains the first of each check if there is room.
+    /// Names each of the `others`, and explains the first of each check or exchange if there is room.
     pub fn add_others(&self, layout: &mut OneScreenReport, others: &[&Finding]) {
         let main = self.report.main_finding();
         let mut explained: BTreeSet<CheckId> = main.iter().map(|main| main.check).collect();
         let mut has_deciding = main.is_none_or(|main| self.decides(main));
+
+        let exchange_of = |finding| self.explanation.exchange_of(finding, self.report);
+        let mut quoted: Vec<&WireExchange> = main.and_then(exchange_of).into_iter().collect();
 
         let further = others.iter().map(|finding| {
             let is_like_main = main.is_some_and(|main| main.check == finding.check);
@@ -91,6 +95,15 @@ impl RunCauses<'_> {
                 return (name, Some((PartRank::Warning, text)));
             }
             let is_new_check = explained.insert(finding.check);
+            if let Some(exchange) = exchange_of(finding)
+                && !quoted
+                    .iter()
+                    .any(|other| other.shows_same_failure(exchange))
+            {
+                quoted.push(exchange);
+                let text = self.with_origin(finding) + self.exchange(finding);
+                return (name, Some((PartRank::MainDetail, text)));
+            }
             let text = is_new_check.then(|| (PartRank::FurtherFinding, self.with_origin(finding)));
             (name, text)
         });
@@ -125,7 +138,7 @@ impl RunCauses<'_> {
             self.truncate(without_steps, BRIEF_LINES),
         ];
         layout.first_fitting(PartRank::MainDetail, forms);
-        layout.optional(PartRank::Warning, self.exchange(finding));
+        layout.required(self.exchange(finding));
     }
 
     /// Quotes the traffic behind a finding, if it has any.

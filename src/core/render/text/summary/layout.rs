@@ -1,5 +1,7 @@
 //! Fits a text report on one screen by leaving out its least important parts.
 
+use std::ops::Range;
+
 use textwrap::core::display_width;
 
 use rebound_engine::CompactSort;
@@ -12,6 +14,9 @@ const COLUMNS: usize = 80;
 
 /// The most lines of a report without `--verbose`.
 const MAX_LINES: usize = 40;
+
+/// The lines up to which a flagged run gets the parts that explain none of its harm.
+const FLAGGED_RUN_LINES: usize = 30;
 
 /// The most entries of the sentence that names further findings.
 const MAX_NAMED: usize = 4;
@@ -50,6 +55,12 @@ pub struct OneScreenReport {
     index_of_omitted: Option<usize>,
     /// The name of each further finding, and the index of its part if it has one.
     findings: Vec<(String, Option<usize>)>,
+    /// The indices of the parts that take no room from the others.
+    uncounted: Vec<usize>,
+    /// The parts of a paragraph that may be left out as a whole. The first is its blank line.
+    paragraph: Option<Range<usize>>,
+    /// A lower limit of lines for the parts from [`PartRank::Chart`] on.
+    lines_with_extras: Option<usize>,
 }
 
 impl OneScreenReport {
@@ -59,6 +70,25 @@ impl OneScreenReport {
             rank: None,
             forms: vec![text.into()],
         });
+    }
+
+    /// Adds a part that is always printed, and by which the report may exceed its limit.
+    pub fn beyond_screen(&mut self, text: Document) {
+        self.uncounted.push(self.parts.len());
+        self.required(text);
+    }
+
+    /// Lets `add` add parts after a blank line, which is left out if they all are.
+    pub fn optional_paragraph(&mut self, add: impl FnOnce(&mut Self)) {
+        let start = self.parts.len();
+        self.required(gap());
+        add(self);
+        self.paragraph = Some(start..self.parts.len());
+    }
+
+    /// Gives less room to the chart, the figures and the remarks, so that they bury no finding.
+    pub fn limit_extras(&mut self) {
+        self.lines_with_extras = Some(FLAGGED_RUN_LINES);
     }
 
     /// Adds a part that is printed if it fits.
@@ -139,12 +169,21 @@ impl OneScreenReport {
         let height =
             |index: usize, form: usize| height_in_lines(&self.parts[index].forms[form], columns);
         let mut used: usize = (0..chosen.len())
+            .filter(|index| !self.uncounted.contains(index))
             .map(|index| height(index, chosen[index]))
             .sum();
 
         for index in by_rank {
+            let Some(rank) = self.parts[index].rank else {
+                continue;
+            };
+            let limit = match self.lines_with_extras {
+                Some(lower) if rank >= PartRank::Chart => lower,
+                Some(_) | None => lines,
+            };
+
             let others = used - height(index, chosen[index]);
-            let fits = |form: &usize| others + height(index, *form) <= lines.max(used);
+            let fits = |form: &usize| others + height(index, *form) <= limit.max(used);
             if let Some(form) = (0..chosen[index]).find(fits) {
                 chosen[index] = form;
                 used = others + height(index, form);
@@ -153,6 +192,12 @@ impl OneScreenReport {
 
         if let Some(index) = self.index_of_omitted {
             self.parts[index].forms[0] = self.name_omitted(|part| chosen[part] == 0);
+        }
+        if let Some(paragraph) = self.paragraph {
+            let mut content = paragraph.clone().skip(1);
+            if content.all(|index| self.parts[index].forms[chosen[index]].is_empty()) {
+                self.parts[paragraph.start].forms[0] = Document::default();
+            }
         }
         let parts = self.parts.iter().zip(chosen);
         parts.map(|(part, form)| part.forms[form].clone()).collect()
@@ -202,6 +247,17 @@ mod tests {
                 expected
             );
         }
+    }
+
+    #[test]
+    fn a_part_beyond_the_screen_takes_no_room_from_others() {
+        let mut layout = OneScreenReport::default();
+        layout.beyond_screen(document::lines("a\nb\n"));
+        layout.optional(PartRank::Remark, document::line("c"));
+        assert_eq!(
+            layout.fit(1, COLUMNS).text(ReportView::SUMMARY),
+            "a\nb\nc\n"
+        );
     }
 
     #[test]

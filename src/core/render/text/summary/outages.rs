@@ -298,7 +298,7 @@ fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
     if !outage.ended {
         let part = match client_part(outage, MIN_EXPLAINED_NS) {
             Some(part) if outage.owned_ns(Owner::Client) >= MIN_EXPLAINED_NS => {
-                format!(" It lasted {length}, including {part} after the servers had recovered.")
+                format!(" It lasted {length}, including {part} in which a primary was available.")
             }
             _ => String::new(),
         };
@@ -307,13 +307,13 @@ fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
 
     let is_exact = outages.iter().all(|other| length_of(other) == length);
     let bound = if is_exact { "" } else { "up to " };
-    // Between two loops that the client did not cause, the servers need not have recovered.
+    // Between two loops that the client did not cause, no primary need have been available.
     let has_foreign_loop = outage.phases.iter().any(|phase| {
         phase.cause == OutagePhaseCause::RedirectLoop && phase.owner != Some(Owner::Client)
     });
     let part = match client_part(outage, MIN_EXPLAINED_NS) {
         Some(part) if scope.is_empty() && !has_foreign_loop => {
-            format!(", including {part} after the servers had recovered")
+            format!(", including {part} in which a primary was available")
         }
         _ => String::new(),
     };
