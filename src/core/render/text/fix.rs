@@ -1,7 +1,7 @@
 //! The sentences of a fix, and the instructions that apply a change, independent of the format.
 
 use itertools::Itertools;
-use rebound_advice::report::{FindingFix, FixStatus, SuggestedScenarioChange};
+use rebound_advice::report::{FindingFix, SuggestedScenarioChange};
 
 use super::recipe;
 use crate::output::ReportView;

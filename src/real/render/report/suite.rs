@@ -3,7 +3,6 @@
 use rebound_cli::output::ReportView;
 use rebound_cli::render::document::{Document, heading, list, paragraph, paragraphs};
 use rebound_cli::render::report::trial;
-use rebound_cli::render::text::recipe;
 use rebound_cli::render::text::row::TrialRow;
 use rebound_real_jobs::program_test::{FailoverResult, TestReport};
 
