@@ -1,6 +1,7 @@
 //! `rebound check`: tests the regression seeds and expectations of a scenario folder.
 
 mod cases;
+mod doubt;
 mod folders;
 mod next;
 mod saved_run;
@@ -21,6 +22,7 @@ use rebound_sim::results::Verdict;
 use rebound_sim::scenario::shell_path;
 use rebound_trial::judge::{Objection, Tolerance, verdict};
 
+use self::doubt::CheckDoubt;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
     FailOnArgument, JobsArgument, ModelOrServerArguments, ProgramArguments, RealServerArguments,
@@ -292,9 +294,6 @@ fn check_folders(
 
 const STOPPED: &str = "the check was stopped: the report lacks what had not run, and its folder's kept seeds stay as they were";
 
-const SKIPPED_FILE: &str =
-    "a skipped file cannot show a bug: give it what it needs, or move it to another folder";
-
 /// Checks the folders, prints the report, and returns the exit code of the worst outcome.
 fn check_and_print(
     arguments: &Arguments,
@@ -357,7 +356,7 @@ fn check_and_print(
         return Ok(nothing.exit);
     }
 
-    let doubt = doubt(arguments, mode, folders, &report, &advice);
+    let doubt = CheckDoubt::find(arguments, mode, folders, &report, &advice);
     let objections = [
         (report.totals.failed > 0).then_some(Objection::NewFailure),
         doubt.and(Some(Objection::Doubt)),
@@ -366,14 +365,15 @@ fn check_and_print(
     if verdict == Verdict::Inconclusive
         && let Some(doubt) = doubt
     {
-        print_message(doubt);
+        print_message(&doubt.to_string());
     }
 
     // After an upgrade, the first step is to review the drift and keep the seeds again.
     let mut files = folders.keys().map(|folder| regression_file(folder));
     let awaits_upgrade = report.totals.drifted > 0
         && files.any(|file| RegressionFile::has_seeds_of_other_model(&file));
-    if verdict == Verdict::Inconclusive && doubt == Some(SKIPPED_FILE) && awaits_upgrade {
+    if verdict == Verdict::Inconclusive && doubt == Some(CheckDoubt::SkippedFile) && awaits_upgrade
+    {
         return Ok(Exit::Drifted);
     }
 
@@ -382,54 +382,6 @@ fn check_and_print(
         return Ok(Exit::Drifted);
     }
     Ok(verdict.into())
-}
-
-/// Returns the reason why a check cannot pass even if nothing has failed, with its remedy.
-fn doubt(
-    arguments: &Arguments,
-    mode: CheckMode,
-    folders: &BTreeMap<PathBuf, Vec<PathBuf>>,
-    report: &CheckReport,
-    advice: &[Option<KeepAdvice>],
-) -> Option<&'static str> {
-    if report.count_untested() == 0 {
-        let mut skipped = report.skipped.iter();
-        return if arguments.keep {
-            None
-        } else if skipped.clone().any(|file| file.has_seeds) {
-            Some(
-                "a skipped seed cannot show a bug: give the options that it needs, or move it to another folder",
-            )
-        } else if skipped.any(|file| !file.is_excused) {
-            Some(SKIPPED_FILE)
-        } else if !report.warnings.is_empty() {
-            Some(
-                "no kept seed tests the version that the scenario names: keep one as the warning says",
-            )
-        } else {
-            None
-        };
-    }
-
-    let mut files = folders.keys().map(|folder| regression_file(folder));
-    let mut items = report.items.iter();
-    Some(
-        if files.any(|file| RegressionFile::has_foreign_seeds(&file)) {
-            "an untested seed cannot show a bug: if it comes from another architecture, check it there, or delete its entry and keep a seed here"
-        } else if mode == CheckMode::Retest && text::has_outdated_seed(report, advice) {
-            "a retest cannot judge a finding that is also gone under the kept version"
-        } else if mode == CheckMode::Retest {
-            "an untested seed cannot show that its findings are gone"
-        } else if !report.untested_rules.is_empty() {
-            "an untested rule cannot show a bug: let some clients send during the hand-over, and for as long as its holds last"
-        } else if items.any(|item| !item.untested.is_empty()) {
-            "an untested expectation cannot fail: turn on its checks, and let some clients read, or arrive, during the failover"
-        } else if arguments.keep {
-            "a run that tests nothing was not kept: make its fault meet the clients, or save a new one with `rebound test`"
-        } else {
-            "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --keep"
-        },
-    )
 }
 
 fn why_nothing_ran(arguments: &Arguments, mode: CheckMode, report: &CheckReport) -> String {
