@@ -1,4 +1,4 @@
-//! Exchanges of logs that are written by hand.
+//! Tests of the exchanges of short logs.
 
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::parse;
