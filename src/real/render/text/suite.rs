@@ -13,7 +13,7 @@ use rebound_sim::scenario::escape;
 use rebound_trial::catalogue::{FailoverKind, FailoverStart, TrialCommand};
 use rebound_trial::facts::TrialMiss;
 use rebound_trial::figures::FailoverFigures;
-use rebound_trial::judge::{ReasonKind, TrialResult};
+use rebound_trial::judge::{ReasonKind, Tolerance, TrialResult, verdict};
 use rebound_trial::limits::LimitKind;
 use rebound_trial::platform::PlatformReport;
 
@@ -247,10 +247,15 @@ fn harm_changes_of(
     of_failures.chain(of_harms).unique().collect()
 }
 
+/// Returns the verdict of the command, which the failures of its baseline do not change.
+fn gate_verdict(report: &TestReport) -> Verdict {
+    verdict(report.objections(), Tolerance::Known)
+}
+
 /// Counts the results that are not "ok".
 pub fn headline(report: &TestReport) -> String {
     let results = report.results().map(|(_, row)| row.result());
-    let mut headline = trial::headline(results, "failover", report.verdict);
+    let mut headline = trial::headline(results, "failover", gate_verdict(report));
     if let regressed @ 1.. = report
         .results()
         .filter(|(_, row)| row.has_regressed())
@@ -467,7 +472,7 @@ fn failed_requests(
 /// Returns the cause of the bounces in the row that has the most, among those that fail no row. A
 /// failure has its own explanation, and a test that passes needs none.
 pub fn bounce_cause(report: &TestReport) -> Option<String> {
-    if report.verdict == Verdict::Clean {
+    if gate_verdict(report) == Verdict::Clean {
         return None;
     }
 

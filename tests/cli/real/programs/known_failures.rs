@@ -115,7 +115,10 @@ fn only_a_new_failure_fails_a_test_with_a_baseline() {
         &lab,
         &format!("{known} crash --junit out.xml"),
         0,
-        &["ongoing: program-failed"],
+        &[
+            "1 failover: 1 known from the baseline",
+            "ongoing: program-failed",
+        ],
     );
     assert!(!lab.read("out.xml").contains("<failure"));
     assert_test(
