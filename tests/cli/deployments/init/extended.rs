@@ -27,7 +27,9 @@ fn a_drill_has_one_name() {
 
     assert_eq!(names(&report), ["split-brain"]);
     assert_eq!(report["risks"][0]["drills"], json!(["split-brain"]));
-    assert!(refusal(&lab, "--drill partition").contains("is not a drill"));
+    let message = refusal(&lab, "--drill partition");
+    assert!(message.contains("split-brain"), "{message}");
+    assert!(!message.contains("similar"), "{message}");
 }
 
 #[test]
