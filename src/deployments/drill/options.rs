@@ -1,9 +1,11 @@
 //! The options that `rebound drill` and `rebound init` share.
 
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
-use clap::builder::TypedValueParser;
-use clap::{Args, value_parser};
+use clap::builder::{PossibleValue, TypedValueParser};
+use clap::error::ErrorKind;
+use clap::{Arg, Args, Command, value_parser};
 use rebound_cli::arguments::platform::PlatformArgument;
 use rebound_cli::arguments::{JobsArgument, OverrideArguments, RealServerArguments, one_of};
 use rebound_cli::exit::Failure;
@@ -90,13 +92,45 @@ pub struct DeploymentArguments {
 /// Parses the name of one drill.
 pub fn drill_parser() -> impl TypedValueParser<Value = FailoverKind> {
     let drills = FailoverKind::all_of(TrialCommand::Drill);
-    one_of(drills, |drill| drill.name().into())
+    DrillParser(one_of(drills, |drill| drill.name().into()))
 }
 
 /// Parses the name of one drill, or `all`.
 pub(super) fn selection_parser() -> impl TypedValueParser<Value = FailoverSelection> {
     let values = FailoverSelection::all_of(TrialCommand::Drill);
-    one_of(values, |value| value.name().into())
+    DrillParser(one_of(values, |value| value.name().into()))
+}
+
+/// Parses `--drill`, and points to `rebound test` for a slot migration, which only that command has.
+#[derive(Clone)]
+struct DrillParser<P>(P);
+
+impl<P: TypedValueParser> TypedValueParser for DrillParser<P> {
+    type Value = P::Value;
+
+    fn parse_ref(
+        &self,
+        command: &Command,
+        argument: Option<&Arg>,
+        value: &OsStr,
+    ) -> Result<P::Value, clap::Error> {
+        self.0.parse_ref(command, argument, value).map_err(|error| {
+            let mut names = FailoverKind::all_of(TrialCommand::Test)
+                .filter(|kind| kind.properties().moves_slot)
+                .map(FailoverKind::name);
+            let Some(name) = names.find(|name| value == *name) else {
+                return error;
+            };
+            let message = format!(
+                "{name} is not a drill, but a failover for your own program: run `rebound test --failover {name} -- COMMAND`\n"
+            );
+            clap::Error::raw(ErrorKind::InvalidValue, message)
+        })
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        self.0.possible_values()
+    }
 }
 
 /// A repeated `rebound drill *` also names the folder that the first one created.

@@ -144,7 +144,7 @@ fn output_options_do_not_change_a_run() {
     let (_, verified) = lab.json(&with_advice_in_ci(&with_options));
     assert_eq!(plain, verified);
     let hash = plain["trace_hash"].as_str().expect("a hash");
-    let text = lab.run(&["run", CANARY, "--no-advice", "--color", "always"]);
+    let text = lab.run(&["run", CANARY, "--no-advice", "--verbose", "--color=always"]);
     assert!(text.stdout.contains(hash));
     // A replay compares its traced run with an untraced one, and exits with 5 if they differ.
     for more in [

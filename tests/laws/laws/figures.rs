@@ -17,7 +17,7 @@ const BOUNCED: &str = "bounced clients";
 const OUTAGE: &str = "outage";
 const RECOVERY: &str = "recovery";
 const MAIN: &str = "main finding";
-const KEEPING: &str = "hash and keep command";
+const KEEPING: &str = "keep command";
 
 pub const LAW: Law = Law {
     name: "figures",
@@ -76,13 +76,8 @@ fn judge(case: &Case, judgements: &mut Judgements) -> Result<(), CommandFailure>
     judge_tiles(&html, report, judgements);
     judgements.add(MAIN, judge_first_finding(text, case));
 
-    let has_hash = text.contains(&report.trace_hash);
     let has_command =
         (printed_commands(text).iter()).any(|command| command.line.contains(" --keep"));
-    judgements.add(
-        KEEPING,
-        Judgement::require(has_hash, || "the text lacks the trace hash".to_owned()),
-    );
     judgements.add(
         KEEPING,
         Judgement::require(has_command, || "the text lacks the command".to_owned()),

@@ -143,7 +143,9 @@ impl Trial {
         execute: impl Fn(Arc<Plan>) -> Result<TrialRun, E>,
     ) -> Result<MeasuredTrial, E> {
         let mut runs = vec![execute(Arc::clone(&self.plan))?];
-        follow_election(&mut runs[0], &execute)?;
+        if self.intent.moves_primary || runs[0].events.has_fault {
+            follow_election(&mut runs[0], &execute)?;
+        }
         let followed_for = follow_program(&mut runs[0], &execute)?;
         let mut figures = runs[0].figures();
 

@@ -413,7 +413,7 @@ fn the_middle_of_the_failover_is_seen_on_every_terminal() {
     );
     assert_shows(&screen(&app, 39, 12), &["39 by 12", "needs 40 by 12"]);
     assert_shows(&screen(&app, 30, 5), &["30 by 5"]);
-    keys(&mut app, "agate Standalone<Enter>");
+    keys(&mut app, "agate StandaloneRedirct<Enter>");
     assert_shows(
         &screen(&app, 80, 24),
         &[

@@ -109,6 +109,11 @@ fn the_exit_code_follows_the_harm_or_else_the_limits() {
             ),
             (
                 "never-fails-over.yaml --drill split-brain --max-outage 20s --accept unnamed-volume",
+                1,
+            ),
+            (
+                "never-fails-over.yaml --drill split-brain --max-outage 20s --accept unnamed-volume \
+                 --accept no-majority",
                 3,
             ),
         ],

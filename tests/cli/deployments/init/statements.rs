@@ -113,7 +113,10 @@ fn a_missing_password_is_not_called_harmless_and_untried_fixes_are_noted_once() 
     ));
     let text = unwrapped(&ended.stdout);
     assert!(text.contains("lacks access to another"), "{text}");
-    assert!(text.contains("Risk 1 fails the command."), "{text}");
+    assert!(
+        text.contains("Risks 1, 2 and 3 fail the command."),
+        "{text}"
+    );
     assert!(!text.contains("No fix was found"), "{text}");
     assert_eq!(text.matches("No change was tried").count(), 1, "{text}");
 }
