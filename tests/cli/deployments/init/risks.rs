@@ -181,7 +181,7 @@ fn a_deployment_that_cannot_fail_over_has_one_risk_with_its_cause() {
         (
             "one-shard cluster",
             "All slots are on 10.0.0.1:7000",
-            "over three primaries",
+            "Spread the slots",
         ),
     ] {
         let (code, text) = drill(

@@ -144,6 +144,15 @@ def retries() -> None:
             time.sleep(float(sys.argv[3]))
 
 
+def retries_at_primary() -> None:
+    """Sends the second argument, and sends it to the current primary again if it fails."""
+    address = NODES[0]
+    for n in turns(0.1):
+        while not call(address, sys.argv[2].format(n)):
+            time.sleep(0.2)
+            address = primary()
+
+
 def two_keys() -> None:
     with open(os.environ["REBOUND_CALLS"], "a", buffering=1) as calls:
         for n in turns(0.5):

@@ -66,7 +66,7 @@ pub fn test_with_crash(options: &str, request: &str) -> String {
     let test = format!("test {options} --duration 5s --max-time 0 --failover crash");
     output(
         &lab,
-        &format!("{test} -- python3 -S app.py retries \"$(cat request)\" 0.03"),
+        &format!("{test} -- python3 -S app.py retries_at_primary \"$(cat request)\""),
         1,
     )
 }
