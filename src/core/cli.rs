@@ -29,7 +29,7 @@ use crate::parts;
 #[command(
     name = "rebound",
     bin_name = "rebound",
-    version = parts::RELEASE.as_str(),
+    version = crate::release::RELEASE.as_str(),
     subcommand_required = true,
     after_help = "Exit codes: 0 clean, 1 flagged, 2 bad usage or input, 3 inconclusive, \
                   4 nothing ran, 5 nondeterminism detected, 6 a regression drifted, \

@@ -15,6 +15,7 @@ pub mod library;
 pub mod output;
 pub mod parts;
 pub mod progress;
+mod release;
 pub mod render;
 pub mod writer;
 

@@ -5,15 +5,15 @@
 
 mod command;
 
-use std::sync::{LazyLock, OnceLock};
+use std::sync::OnceLock;
 
 use clap::{Arg, Command};
-use rebound_sim::results::MODEL;
 use schemars::Schema;
 
 pub use self::command::PartCommand;
 use crate::commands::schema::SchemaName;
 use crate::hook::PartName;
+use crate::release;
 
 static BUILD: OnceLock<Build> = OnceLock::new();
 
@@ -39,13 +39,13 @@ pub trait Part: Sync {
 
 /// Makes the parts of `build` known to the core. A later call has no effect.
 pub fn install(build: Build) {
+    if let Some(commit) = build.commit {
+        release::record_commit(commit);
+    }
+
     for part in BUILD.get_or_init(|| build).parts {
         part.provide_hooks();
     }
-}
-
-pub fn built_commit() -> Option<&'static str> {
-    BUILD.get()?.commit
 }
 
 fn built_parts() -> impl Iterator<Item = &'static dyn Part> {
@@ -83,9 +83,3 @@ pub fn add_arguments(subcommand: Command) -> Command {
         .hide(true);
     subcommand.disable_help_flag(true).arg(anything)
 }
-
-/// The text of `--version`. A release is a commit, so the package's version alone says little.
-pub(crate) static RELEASE: LazyLock<String> = LazyLock::new(|| {
-    let commit = built_commit().map_or(String::new(), |commit| format!(", commit {commit}"));
-    format!("{} (model {MODEL}{commit})", env!("CARGO_PKG_VERSION"))
-});

@@ -27,7 +27,7 @@ use crate::commands::real::REAL_JOBS;
 use crate::exit::{Exit, Failure};
 use crate::interrupts::{enable_graceful_stop, interrupted};
 use crate::output::{Output, ReportView, print_message};
-use crate::parts::RELEASE;
+use crate::release::RELEASE;
 use crate::render::document::{Document, gap, line};
 use crate::render::html;
 use crate::render::report::{self, ReportDocument, compare};
