@@ -10,8 +10,12 @@ use crate::observation::TrialRun;
 /// Returns the time that is added to a fault or a load. It outlasts the usual timeouts and DNS caches
 /// of 30 s, the time that a client may take to recover, and Sentinel's pause after a split vote.
 pub(crate) fn prolongation(run: &TrialRun) -> Duration {
-    let pause = run.election_pause().filter(|_| !run.events.has_leader);
-    usual_prolongation(&run.plan) + pause.unwrap_or_default()
+    let usual = usual_prolongation(&run.plan);
+    if run.events.has_leader {
+        return usual;
+    }
+
+    usual + run.election_pause().unwrap_or_default()
 }
 
 fn usual_prolongation(plan: &Plan) -> Duration {

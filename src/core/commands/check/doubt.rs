@@ -60,7 +60,10 @@ impl CheckDoubt {
         advice: &[Option<KeepAdvice>],
     ) -> Option<CheckDoubt> {
         if report.count_untested() == 0 {
-            return Self::of_omissions(report).filter(|_| !arguments.keep);
+            if arguments.keep {
+                return None;
+            }
+            return Self::of_omissions(report);
         }
 
         let mut files = folders.keys().map(|folder| regression_file(folder));

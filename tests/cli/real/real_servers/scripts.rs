@@ -412,7 +412,8 @@ fn a_pod_that_loses_its_host_returns_without_its_empty_dir() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_drill_takes_the_settings_that_it_cannot_read_from_the_running_scripts() {
-    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let workspace = Workspace::new();
+    let server = server("9.1.0");
     let compose = |option: &str| {
         format!(
             "services:

@@ -130,8 +130,11 @@ impl DrillServers {
             let is_named = index < self.nodes.len()
                 && host_in(&self.nodes[index].name).parse::<IpAddr>().is_ok();
             let is_plain = settings.container.is_none() && !has_separate_hosts;
-            let bound = bound.filter(|_| is_own && is_plain && !is_named);
-            machines.push(bound.or(machine.map(str::to_owned)));
+            if bound.is_some() && is_own && is_plain && !is_named {
+                machines.push(bound);
+            } else {
+                machines.push(machine.map(str::to_owned));
+            }
         }
         machines
     }
